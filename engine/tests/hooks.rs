@@ -1,10 +1,10 @@
-//! What others run in their repositories: the action for GitHub.
+//! The GitHub Action that users run in their own repositories.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-/// A folder in which steps run as a runner has them run.
+/// Runs the action's steps in a temporary directory, as a GitHub runner would.
 struct Runner {
     folder: tempfile::TempDir,
     steps: Vec<(String, String)>,
@@ -30,7 +30,7 @@ impl Runner {
     fn step(&self, name: &str, variables: &[(&str, &str)]) -> Output {
         let (_, script) = self.steps.iter().find(|(known, _)| known == name).unwrap();
         let path = format!("{}:{}", self.at("bin").display(), std::env::var("PATH").unwrap());
-        // As GitHub calls `shell: bash`.
+        // These are the flags that GitHub uses for `shell: bash`.
         let mut bash = Command::new("bash");
         bash.args(["--noprofile", "--norc", "-eo", "pipefail", "-c", script]).current_dir(self.folder.path());
         bash.env("PATH", path).env("HOME", self.folder.path()).env("RUNNER_TEMP", self.folder.path());
@@ -50,7 +50,8 @@ fn the_action_plans_and_applies_what_was_planned() {
     let ended = |output: Output| assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     ended(runner.step("Install", &[]));
     let plan = ("PLAN", "plan.json");
-    // What a command line says is in no plan, since it may be secret: it is said again.
+    // Plans do not store command-line variables, which may be secret, so the apply needs them
+    // again.
     let arguments = ("ARGUMENTS", "-e 'word=\"two words\"'");
     ended(runner.step("Plan", &[("INVENTORY", "hosts.yaml"), ("PLAYBOOK", ""), arguments, plan]));
     let comment = std::fs::read_to_string(runner.at("plan.md")).unwrap();

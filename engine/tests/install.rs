@@ -1,4 +1,4 @@
-//! `engine install` and `ansible-galaxy`, against a server on loopback that answers as Galaxy does.
+//! `engine install` and `ansible-galaxy`, against a mock Galaxy server on loopback.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -7,19 +7,19 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-/// A project of a user who has nothing installed.
+/// A project whose user has no roles or collections installed.
 struct Project(tempfile::TempDir);
 
-/// What a command said, and how it ended.
+/// A command's output and exit code.
 #[derive(Debug)]
-struct Said {
+struct CommandOutput {
     out: String,
     err: String,
     code: i32,
 }
 
 impl Project {
-    /// The only server that it knows is the one that is given.
+    /// Creates a project with `server` as its only Galaxy server.
     fn new(server: &Galaxy, requirements: &str) -> Project {
         let project = Project(tempfile::tempdir().unwrap());
         let config = format!("[galaxy]\nserver_list = own\n[galaxy_server.own]\nurl = {}\n", server.url);
@@ -35,7 +35,7 @@ impl Project {
         std::fs::read_to_string(self.at(name)).unwrap_or_default()
     }
 
-    fn called(&self, program: &str, words: &str) -> Said {
+    fn called(&self, program: &str, words: &str) -> CommandOutput {
         let name = self.at(program);
         if !name.exists() {
             std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_engine"), &name).unwrap();
@@ -45,17 +45,17 @@ impl Project {
         command.env("HOME", self.at("home")).env("GIT_CONFIG_GLOBAL", "/dev/null");
         let output = command.output().unwrap();
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace(&self.0.path().display().to_string(), "[here]");
-        Said { out: text(&output.stdout), err: text(&output.stderr), code: output.status.code().unwrap() }
+        CommandOutput { out: text(&output.stdout), err: text(&output.stderr), code: output.status.code().unwrap() }
     }
 
-    /// Runs `engine install` with options, which has to succeed.
+    /// Runs `engine install` with these options and asserts that it succeeds.
     fn install(&self, words: &str) -> String {
         let said = self.called("engine", &format!("install {words}"));
         assert_eq!(said.code, 0, "{}{}", said.out, said.err);
         said.out
     }
 
-    /// Runs `engine install` with options, which has to fail.
+    /// Runs `engine install` with these options and asserts that it fails.
     fn refused(&self, words: &str) -> String {
         let said = self.called("engine", &format!("install {words}"));
         assert_eq!(said.code, 1, "{}{}", said.out, said.err);
@@ -80,12 +80,12 @@ fn site() -> Site {
     site.role("acme.common", "v2", &[])
 }
 
-const BOTH: &str = "roles:\n  - name: acme.web\ncollections:\n  - acme.tools\n";
+const ROLE_AND_COLLECTION: &str = "roles:\n  - name: acme.web\ncollections:\n  - acme.tools\n";
 
 #[test]
 fn installs_the_newest_with_dependencies_and_locks_them() {
     let server = site().start();
-    let project = Project::new(&server, BOTH);
+    let project = Project::new(&server, ROLE_AND_COLLECTION);
     let out = project.install("");
     for line in ["+ collection acme.tools 1.2.0", "+ collection acme.base 1.5.0", "+ role acme.web 1.10.0", "+ role acme.common v2"] {
         assert!(out.contains(line), "{line}: {out}");
@@ -94,7 +94,8 @@ fn installs_the_newest_with_dependencies_and_locks_them() {
     assert!(project.read(&format!("{ROLES}/acme.web/tasks/main.yml")).contains("1.10.0"));
     let lock = project.read("requirements.lock");
     server.requests();
-    // What is there is not asked for again, and from the cache all comes back without a server.
+    // Installed content is not requested again, and the cache can restore everything without the
+    // server.
     assert_eq!(project.install(""), "0 installed, 4 unchanged\n");
     project.forget_installed();
     assert!(project.install("--locked").contains("4 installed"));
@@ -109,7 +110,7 @@ fn a_lock_gives_the_same_to_others_until_it_is_upgraded() {
         Project::new(&server, "collections:\n  - name: acme.tools\n    version: '<1.2'\nroles:\n  - src: acme.web\n    version: 1.9.0\n");
     project.install("");
     let lock = project.read("requirements.lock");
-    let other = Project::new(&server, BOTH);
+    let other = Project::new(&server, ROLE_AND_COLLECTION);
     std::fs::write(other.at("requirements.lock"), &lock).unwrap();
     assert!(other.install("--locked").contains("+ collection acme.tools 1.1.0\n"));
     assert_eq!(other.read("requirements.lock"), lock);
@@ -118,7 +119,8 @@ fn a_lock_gives_the_same_to_others_until_it_is_upgraded() {
     let out = other.install("--upgrade");
     assert!(out.contains("~ collection acme.tools 1.1.0 -> 1.2.0\n") && out.contains("~ role acme.web 1.9.0 -> 1.10.0\n"), "{out}");
     assert_ne!(other.read("requirements.lock"), lock);
-    // What the lock does not have is refused in CI, and found out elsewhere without touching the rest.
+    // A requirement missing from the lock file fails with `--locked`. Otherwise it is resolved
+    // without changing the other pins.
     std::fs::write(project.at("requirements.yml"), "collections: [acme.tools, acme.base]\n").unwrap();
     assert!(project.refused("--locked").contains("does not have the collection `acme.base`"));
     let out = project.install("");
@@ -128,7 +130,7 @@ fn a_lock_gives_the_same_to_others_until_it_is_upgraded() {
 #[test]
 fn what_fails_and_is_ignored_keeps_its_pin() {
     let server = site().start();
-    let project = Project::new(&server, BOTH);
+    let project = Project::new(&server, ROLE_AND_COLLECTION);
     project.install("");
     let lock = project.read("requirements.lock");
     write(project.0.path(), &[("requirements.yml", "roles: [acme.web]\ncollections: [{name: acme.tools, version: '>9'}]\n")]);
@@ -162,7 +164,7 @@ fn contradictions_are_explained() {
         assert!(err.contains(said), "{said}: {err}");
     }
     assert!(!project.at("home/.ansible").exists(), "nothing is installed in part");
-    // An older version may suit where the newest does not.
+    // An older version may satisfy the constraints when the newest does not.
     std::fs::write(project.at("requirements.yml"), "collections: [acme.tools, {name: acme.base, version: '>=2'}]\n").unwrap();
     let out = project.install("");
     assert!(out.contains("acme.tools 1.1.0") && out.contains("acme.base 2.0.0"), "{out}");
@@ -209,7 +211,7 @@ fn what_is_not_as_announced_is_not_installed() {
     let project = Project::new(&liar, "collections: [acme.base]\n");
     assert!(project.refused("").contains("is not what the server says"));
     assert!(!project.at("home/.ansible/collections").exists());
-    // Servers and archives do not decide which files of this machine are read.
+    // Neither a server nor an archive can make the installer read local files.
     let mut curious = site().role("acme.odd", "1", &["file:///etc/x.tar.gz,1,x"]);
     curious.archive_url = Some("file:///etc/x.tar.gz".into());
     let curious = curious.start();
@@ -217,7 +219,7 @@ fn what_is_not_as_announced_is_not_installed() {
     assert!(project.refused("").contains("does not answer as documented"));
     std::fs::write(project.at("requirements.yml"), "roles: [acme.odd]\n").unwrap();
     assert!(project.refused("").contains("the role `acme.odd` depends on a file of this machine"));
-    // A release that somebody changed after it was locked.
+    // A release that was modified after it was locked.
     let honest = site().start();
     let project = Project::new(&honest, "roles: [acme.common]\n");
     project.install("");
@@ -227,7 +229,7 @@ fn what_is_not_as_announced_is_not_installed() {
     assert!(other.refused("--locked").contains("is not what was locked"));
 }
 
-/// A repository with a role and two collections, at two tags; its address.
+/// Creates a Git repository with a role and two collections at two tags, and returns its URL.
 fn repository(folder: &Path) -> String {
     let git = |words: &[&str]| {
         let mut command = Command::new("git");
@@ -281,7 +283,8 @@ fn repositories_archives_and_folders_are_sources_too() {
     ] {
         assert!(out.contains(line), "{line}: {out}");
     }
-    // Branches stay at their commit; folders of the project are as they are.
+    // Branches stay pinned to their commit, but local directories are installed with their current
+    // content.
     std::fs::write(project.at("mine/README.md"), "two").unwrap();
     Command::new("git").args(["-C", &project.at("repository").display().to_string(), "checkout", "--quiet", "1.0.0"]).status().unwrap();
     let lock = project.read("requirements.lock");
@@ -313,14 +316,14 @@ fn what_people_made_or_edited_stays() {
 #[test]
 fn called_as_ansible_galaxy() {
     let server = site().start();
-    let project = Project::new(&server, BOTH);
+    let project = Project::new(&server, ROLE_AND_COLLECTION);
     let run = |words: &str| {
         let said = project.called("ansible-galaxy", words);
         assert_eq!(said.code, 0, "{words}: {}{}", said.out, said.err);
         said.out
     };
     assert!(run("collection install acme.tools:==1.0.0").contains("acme.tools:1.0.0 was installed successfully\n"));
-    // What suits stays, though there is something newer.
+    // An installed version that satisfies the requirement is kept, even though a newer one exists.
     let out = run("install -r requirements.yml");
     assert!(
         out.contains("- acme.web (1.10.0) was installed successfully\n") && out.contains("Nothing to do. All requested collections"),
@@ -361,7 +364,7 @@ fn called_as_ansible_galaxy() {
 #[test]
 fn servers_hear_of_builds_and_forget_roles() {
     let server = site().start();
-    let project = Project::new(&server, BOTH);
+    let project = Project::new(&server, ROLE_AND_COLLECTION);
     let run = |words: &str| {
         let said = project.called("ansible-galaxy", words);
         assert_eq!(said.code, 0, "{words}: {}{}", said.out, said.err);
@@ -397,7 +400,7 @@ fn collections_for_another_ansible_are_left_out() {
 #[test]
 fn new_roles_and_collections_are_copies_of_skeletons() {
     let server = site().start();
-    let project = Project::new(&server, BOTH);
+    let project = Project::new(&server, ROLE_AND_COLLECTION);
     let skeleton = [
         ("sk/README.md.j2", "{{ role_name | default(collection_name) }} by {{ author }}\n"),
         ("sk/templates/a.j2", "{{ kept }}\n"),
@@ -416,7 +419,7 @@ fn new_roles_and_collections_are_copies_of_skeletons() {
 #[test]
 fn plans_say_how_to_get_what_is_missing() {
     let server = site().start();
-    let project = Project::new(&server, BOTH);
+    let project = Project::new(&server, ROLE_AND_COLLECTION);
     let site = |body: &str| std::fs::write(project.at("site.yaml"), format!("- hosts: localhost\n  gather_facts: false\n{body}")).unwrap();
     for (body, what) in [("  roles: [acme.web]\n", "role `acme.web`"), ("  tasks: [{acme.tools.hello: }]\n", "collection `acme.tools`")] {
         site(body);
@@ -424,7 +427,7 @@ fn plans_say_how_to_get_what_is_missing() {
             let said = project.called("engine", &format!("{command} -i localhost, site.yaml"));
             let hint = format!("hint: `engine install` installs it: `requirements.yml` lists the {what}\n");
             assert!(format!("{}{}", said.out, said.err).contains(&hint), "{command}: {said:?}");
-            // A module may come with what the play installs before, so `check` only warns of it.
+            // An earlier task might install the module, so `check` only warns.
             assert_eq!(said.code, i32::from(command != "check" || what.starts_with("role")), "{command}: {said:?}");
         }
     }
@@ -463,7 +466,8 @@ fn signatures_are_asked_for_where_there_is_a_keyring() {
     assert_eq!([1, 0], [format!("{unsigned} +1"), format!("{unsigned} 1")].map(|words| project.called("ansible-galaxy", &words).code));
 }
 
-/// Serves other clients: `ENGINE_GALAXY_SECONDS` says how long. The address is printed.
+/// Runs the mock server for other clients and prints its URL. `ENGINE_GALAXY_SECONDS` sets how long
+/// it runs.
 #[test]
 #[ignore = "it is for trying other programs against the same server"]
 fn serves_others() {

@@ -1,5 +1,5 @@
-//! Cases that run the program on this machine alone, each file a subject. They are one test program, since linking it takes longer than
-//! most of them: a new file needs its line below.
+//! Integration tests that run the binary on the local machine, one file per topic. They share one
+//! test binary because linking takes longer than most of the tests, so declare each new file below.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -114,7 +114,7 @@ mod output_settings;
 #[path = "commands/pulling.rs"]
 mod pulling;
 
-/// Without its line, a file would not even be compiled.
+/// A file that is not declared above would never be compiled.
 #[test]
 fn every_file_has_its_line() {
     let subjects = subjects(&std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests"));
@@ -122,7 +122,8 @@ fn every_file_has_its_line() {
     assert_eq!(missing, Vec::<&String>::new());
 }
 
-/// The names of the files with cases in a folder and those below it. What lies beside a `mod.rs` belongs to that one.
+/// Lists the test modules under `folder`, recursively. A directory with a `mod.rs` counts as one
+/// module.
 fn subjects(folder: &std::path::Path) -> Vec<String> {
     let is_rust = |path: &std::path::Path| path.extension().is_some_and(|end| end == "rs");
     let name = |path: &std::path::Path| path.file_stem().and_then(std::ffi::OsStr::to_str).map(str::to_owned);

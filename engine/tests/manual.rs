@@ -1,10 +1,12 @@
-//! The manual: its pages show what the program really prints, and name nothing that is not there.
+//! Checks that the manual shows the program's real output and refers only to things that exist.
 //!
-//! Each page has a folder of its own. A block whose first line is `# NAME.EXT` is a file there; the lines of `console` blocks that begin
-//! with `$ ` are run in it, one after the other, and what stands below them must be what they print: `…` stands for anything within a line,
-//! or for any lines where it stands alone; times and durations are taken for equal. Hosts are this machine, by their names.
+//! Each page gets its own temporary directory. A code block whose first line is `# NAME.EXT`
+//! becomes a file there. In `run_console_block` blocks, lines that start with `$ ` are run in order, and the
+//! lines below each command must match its output. `…` matches any text within a line or, on a line
+//! of its own, any number of lines. Timestamps and durations are ignored. Every host name refers to
+//! the local machine.
 //!
-//! `ENGINE_MANUAL=write` puts what was printed into the pages.
+//! Set `ENGINE_MANUAL=write` to update the pages with the actual output.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -13,18 +15,18 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// Folders of the hosts that the pages tell of: they lie within the page's own.
+/// Host directories that the pages mention. They are relocated into the page's temporary directory.
 const ROOTS: [&str; 4] = ["/home/ann", "/srv/", "/etc/", "/opt/"];
-/// Variables of every inventory: the hosts are this machine.
-const HERE: &str = "{ansible_connection: local, ansible_become: false}\n";
+/// Variables for every inventory, which make all hosts local.
+const LOCAL_HOST_VARS: &str = "{ansible_connection: local, ansible_become: false}\n";
 
-/// What a page is read for.
+/// A parsed piece of a page.
 enum Part<'a> {
-    /// A line that is kept as it is.
+    /// A line that is kept unchanged.
     Line(&'a str),
-    /// A file for the page's folder.
+    /// A file to create in the page's directory.
     File(&'a str, Vec<&'a str>),
-    /// Lines of a `console` block.
+    /// The lines of a `run_console_block` block.
     Console(Vec<&'a str>),
 }
 
@@ -49,49 +51,49 @@ fn parts(text: &str) -> Vec<Part<'_>> {
     parts
 }
 
-/// The folder of a page, with a home and the program in it.
-struct Desk {
+/// A page's temporary directory, which contains a home directory and the binary.
+struct Sandbox {
     folder: tempfile::TempDir,
     /// Exit code of the last command, for `$?`.
     code: i32,
 }
 
-impl Desk {
-    fn new() -> Desk {
+impl Sandbox {
+    fn new() -> Sandbox {
         let folder = tempfile::tempdir().unwrap();
         let at = |name: &str| folder.path().join(name);
         for name in ["programs", "home/ann/shop/group_vars", "srv", "etc", "opt"] {
             std::fs::create_dir_all(at(name)).unwrap();
         }
         std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_engine"), at("programs/engine")).unwrap();
-        std::fs::write(at("home/ann/shop/group_vars/all.yaml"), HERE).unwrap();
-        Desk { folder, code: 0 }
+        std::fs::write(at("home/ann/shop/group_vars/all.yaml"), LOCAL_HOST_VARS).unwrap();
+        Sandbox { folder, code: 0 }
     }
 
     fn at(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
 
-    /// Paths of the pages as they are here.
-    fn placed(&self, text: &str) -> String {
+    /// Relocates the paths in `text` into the temporary directory.
+    fn relocate_paths(&self, text: &str) -> String {
         let marked = ROOTS.iter().fold(text.to_owned(), |text, root| text.replace(root, &format!("\0{root}")));
         marked.replace('\0', &self.folder.path().display().to_string())
     }
 
     fn write(&self, name: &str, lines: &[&str]) {
-        // Files of the system belong into the page's folder as well.
+        // Absolute paths also go into the page's directory.
         let path = match name.strip_prefix('/') {
             Some(name) => self.at(name),
             None => self.at("home/ann/shop").join(name),
         };
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-        std::fs::write(path, self.placed(&(lines.join("\n") + "\n"))).unwrap();
+        std::fs::write(path, self.relocate_paths(&(lines.join("\n") + "\n"))).unwrap();
     }
 
-    /// What a line prints, as if Ann had run it at her desk.
+    /// Runs a shell command as the manual's example user, `ann@desk`, and returns its output.
     fn run(&mut self, line: &str) -> String {
         let programs = format!("{}:{}", self.at("programs").display(), std::env::var("PATH").unwrap());
-        let line = format!("exec 2>&1; (exit {}); {}", self.code, self.placed(line));
+        let line = format!("exec 2>&1; (exit {}); {}", self.code, self.relocate_paths(line));
         let mut command = Command::new("sh");
         command.args(["-c", &line]).current_dir(self.at("home/ann/shop")).stdin(Stdio::null()).env_clear().env("PATH", programs);
         command.env("HOME", self.at("home/ann")).env("XDG_STATE_HOME", self.at("state")).env("USER", "ann").env("LC_ALL", "C.UTF-8");
@@ -103,8 +105,8 @@ impl Desk {
     }
 }
 
-/// Times and durations as `…`, since they are others each time.
-fn timeless(line: &str) -> String {
+/// Replaces timestamps and durations with `…`, because they vary between runs.
+fn mask_times(line: &str) -> String {
     let word = |word: &str| {
         let bare = word.trim_end_matches([',', '.', ':', ';']);
         let lasts = bare.strip_suffix('s').is_some_and(|n| n.contains('.') && n.parse::<f64>().is_ok());
@@ -114,9 +116,9 @@ fn timeless(line: &str) -> String {
     line.split(' ').map(word).collect::<Vec<_>>().join(" ").trim_end().to_owned()
 }
 
-/// Whether a line reads as a page says, with `…` for anything.
-fn reads(said: &str, shown: &str) -> bool {
-    let (said, shown) = (timeless(said), timeless(shown));
+/// Whether an output line matches a line of the page, in which `…` is a wildcard.
+fn line_matches(said: &str, shown: &str) -> bool {
+    let (said, shown) = (mask_times(said), mask_times(shown));
     let mut pieces = shown.split('…');
     let Some(mut rest) = said.strip_prefix(pieces.next().unwrap_or_default()) else { return false };
     let Some(last) = shown.rsplit_once('…').map(|(_, last)| last) else { return rest.is_empty() };
@@ -127,25 +129,25 @@ fn reads(said: &str, shown: &str) -> bool {
     said.ends_with(last)
 }
 
-/// The same of all lines, with a lone `…` for any number of them.
-fn agrees(said: &[&str], shown: &[&str]) -> bool {
+/// Whether all output lines match the page. A lone `…` matches any number of lines.
+fn output_matches(said: &[&str], shown: &[&str]) -> bool {
     match (shown.split_first(), said.split_first()) {
         (None, rest) => rest.is_none(),
-        (Some((first, after)), _) if first.trim() == "…" => (0..=said.len()).any(|skipped| agrees(&said[skipped..], after)),
-        (Some((first, after)), Some((line, rest))) => reads(line, first) && agrees(rest, after),
+        (Some((first, after)), _) if first.trim() == "…" => (0..=said.len()).any(|skipped| output_matches(&said[skipped..], after)),
+        (Some((first, after)), Some((line, rest))) => line_matches(line, first) && output_matches(rest, after),
         (Some(_), None) => false,
     }
 }
 
-/// Hosts answer in any order.
+/// Sorts the lines, because hosts respond in any order.
 fn sorted(lines: &[&str]) -> Vec<String> {
-    let mut lines: Vec<String> = lines.iter().map(|line| timeless(line)).collect();
+    let mut lines: Vec<String> = lines.iter().map(|line| mask_times(line)).collect();
     lines.sort();
     lines
 }
 
-/// Runs a block's commands; the block as it should read, and what is wrong with it.
-fn console(desk: &mut Desk, lines: &[&str]) -> (String, String) {
+/// Runs a block's commands. Returns the corrected block and a description of any mismatches.
+fn run_console_block(desk: &mut Sandbox, lines: &[&str]) -> (String, String) {
     let (mut right, mut wrong, mut rest) = (String::new(), String::new(), lines);
     while let Some((first, mut after)) = rest.split_first() {
         let mut line = first.strip_prefix("$ ").unwrap_or_else(|| panic!("`{first}` is no command")).to_owned();
@@ -159,7 +161,7 @@ fn console(desk: &mut Desk, lines: &[&str]) -> (String, String) {
         let (shown, next) = after.split_at(end);
         let said = desk.run(&line);
         let told: Vec<&str> = said.trim_end().lines().collect();
-        if agrees(&told, shown) || sorted(&told) == sorted(shown) {
+        if output_matches(&told, shown) || sorted(&told) == sorted(shown) {
             shown.iter().for_each(|line| writeln!(right, "{line}").unwrap());
         } else {
             told.iter().for_each(|line| writeln!(right, "{}", line.trim_end()).unwrap());
@@ -170,10 +172,10 @@ fn console(desk: &mut Desk, lines: &[&str]) -> (String, String) {
     (right, wrong)
 }
 
-/// Follows a page from its first line to its last.
-fn follow(path: &Path) -> String {
+/// Runs a page from top to bottom and returns its mismatches.
+fn check_page(path: &Path) -> String {
     let text = std::fs::read_to_string(path).unwrap();
-    let (mut desk, mut page, mut wrong) = (Desk::new(), String::new(), String::new());
+    let (mut desk, mut page, mut wrong) = (Sandbox::new(), String::new(), String::new());
     for part in parts(&text) {
         match part {
             Part::Line(line) => writeln!(page, "{line}").unwrap(),
@@ -182,7 +184,7 @@ fn follow(path: &Path) -> String {
                 writeln!(page, "{}", lines.join("\n")).unwrap();
             }
             Part::Console(lines) => {
-                let (right, found) = console(&mut desk, &lines);
+                let (right, found) = run_console_block(&mut desk, &lines);
                 page += &right;
                 wrong += &found;
             }
@@ -204,14 +206,15 @@ fn pages() -> Vec<PathBuf> {
 fn every_page_shows_what_the_program_prints() {
     let pages = pages();
     let wrong: String = std::thread::scope(|scope| {
-        let all: Vec<_> = pages.iter().map(|page| scope.spawn(|| follow(page))).collect();
+        let all: Vec<_> = pages.iter().map(|page| scope.spawn(|| check_page(page))).collect();
         all.into_iter().map(|page| page.join().unwrap()).collect()
     });
     assert!(wrong.is_empty(), "`ENGINE_MANUAL=write` puts what is printed into the pages\n\n{wrong}");
 }
 
-/// Commands that a page names and does not run: between backticks, or in blocks of other kinds.
-fn named(text: &str) -> Vec<String> {
+/// Returns the commands that a page mentions without running them: in inline code or in blocks
+/// other than `run_console_block`.
+fn mentioned_commands(text: &str) -> Vec<String> {
     let lines = parts(text).into_iter().filter_map(|part| if let Part::Line(line) = part { Some(line) } else { None });
     let code = lines.flat_map(|line| if line.contains('`') { line.split('`').skip(1).step_by(2).collect() } else { vec![line] });
     let commands = code.filter_map(|code| code.trim_start_matches(['$', '-', ' ']).trim_start_matches("run: ").strip_prefix("engine "));
@@ -221,10 +224,10 @@ fn named(text: &str) -> Vec<String> {
 
 #[test]
 fn every_command_has_the_options_that_pages_name() {
-    let (mut desk, mut count, mut wrong) = (Desk::new(), 0, String::new());
+    let (mut desk, mut count, mut wrong) = (Sandbox::new(), 0, String::new());
     for page in pages() {
-        for command in named(&std::fs::read_to_string(&page).unwrap()) {
-            // What follows the hosts of `run` is another program's.
+        for command in mentioned_commands(&std::fs::read_to_string(&page).unwrap()) {
+            // The arguments after the hosts of `run` belong to another program.
             let command = if command.starts_with("run ") { "run".to_owned() } else { command };
             let said = desk.run(&format!("engine {command} --help"));
             count += 1;
@@ -236,7 +239,7 @@ fn every_command_has_the_options_that_pages_name() {
     assert!(wrong.is_empty() && count > 50, "{count} commands\n{wrong}");
 }
 
-/// How forges call a heading in addresses.
+/// Returns the URL fragment that Git forges generate for a heading.
 fn anchor(heading: &str) -> String {
     let kept = heading.trim_start_matches('#').trim().to_lowercase();
     kept.chars().filter(|c| c.is_alphanumeric() || [' ', '-', '_'].contains(c)).map(|c| if c == ' ' { '-' } else { c }).collect()
@@ -260,7 +263,8 @@ fn every_link_leads_somewhere() {
     assert_eq!(wrong, Vec::<String>::new());
 }
 
-/// The maps for people who change the code name files and folders from the place that they are about.
+/// Paths in the contributor documentation must exist, relative to the part of the tree that is
+/// being described.
 #[test]
 fn maps_of_the_code_name_what_is_there() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
@@ -268,7 +272,7 @@ fn maps_of_the_code_name_what_is_there() {
     let (mut count, mut wrong) = (0, Vec::new());
     for page in ["engine/README.md", "modules/README.md", ".github/CONTRIBUTING.md"] {
         let text = std::fs::read_to_string(root.join(page)).unwrap();
-        // Folders of a host look the same.
+        // These look like source paths but are not, such as directories on a host.
         for name in
             path.captures_iter(&text).map(|found| found.extract::<1>().1[0]).filter(|name| !["runs/", "guards/", "mod.rs"].contains(name))
         {

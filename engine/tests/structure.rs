@@ -1,4 +1,4 @@
-//! The structure of the code: within a crate, no folder imports from one that imports from it.
+//! Checks that there are no import cycles between the top-level modules of a crate.
 
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 const CRATES: [&str; 6] =
     ["engine/src", "engine/language/src", "engine/services/src", "modules/src", "modules/host/src", "modules/protocol/src"];
 
-/// The files of a crate that are no tests.
+/// Lists a crate's source files, excluding tests.
 fn files(folder: &Path) -> Vec<PathBuf> {
     let is_test = |path: &Path| path.file_stem().is_some_and(|name| name.to_string_lossy().ends_with("tests") || name == "test_support");
     let paths = std::fs::read_dir(folder).unwrap().flatten().map(|entry| entry.path()).filter(|path| !is_test(path));
@@ -18,7 +18,8 @@ fn files(folder: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-/// The names that follow `from` in the code: one, or several in braces.
+/// Returns the names that follow the path prefix `from` in `code`, either singly or grouped in
+/// braces.
 fn names(code: &str, from: &str) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for (at, _) in code.match_indices(from) {

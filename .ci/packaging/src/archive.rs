@@ -1,4 +1,4 @@
-//! Archives by tar, always the same from the same files.
+//! Reproducible tar archives.
 
 use crate::Result;
 use crate::contents::{Contents, Item, gzip};
@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use tar::{Builder, EntryType, Header};
 
-/// The archive that people unpack themselves: one folder with all files as they would lie below `/usr/local`.
+/// Builds the archive for manual installation: one top-level directory, laid out like `/usr/local`.
 pub(crate) fn make(name: &str, contents: &Contents) -> Result<Vec<u8>> {
     gzip(&tree(name, &contents.items, contents.date)?)
 }
 
-/// Files below a folder, each folder before what it holds.
+/// Archives `items` under the directory `below`. Each directory's entry precedes its contents.
 pub(crate) fn tree(below: &str, items: &[Item], date: u32) -> Result<Vec<u8>> {
     let mut archive = Builder::new(Vec::new());
     let mut folders = BTreeSet::new();

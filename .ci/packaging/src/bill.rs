@@ -1,4 +1,4 @@
-//! The bill of materials: every crate in the program, in the format of CycloneDX 1.5.
+//! The software bill of materials: every crate in the binary, in CycloneDX 1.5 format.
 
 use crate::Result;
 use serde_json::{Value, json};
@@ -15,12 +15,12 @@ pub(crate) fn make(target: &str, date: u32) -> Result<Vec<u8>> {
     Ok(serde_json::to_vec_pretty(&list(&serde_json::from_slice(&output.stdout)?, date)?)?)
 }
 
-/// The list, from what `cargo metadata` says.
+/// Builds the bill of materials from the output of `cargo metadata`.
 fn list(metadata: &Value, date: u32) -> Result<Value> {
     let all = |value: &Value| value.as_array().cloned().unwrap_or_default();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let packages: BTreeMap<String, Value> = all(&metadata["packages"]).into_iter().map(|package| (text(&package["id"]), package)).collect();
-    // Those that become part of the program, not those that only build or test it.
+    // Follow normal dependencies only, not build or dev dependencies.
     let parts = |node: &Value| {
         let is_part = |dependency: &Value| all(&dependency["dep_kinds"]).iter().any(|kind| kind["kind"].is_null());
         all(&node["deps"]).iter().filter(|dependency| is_part(dependency)).map(|dependency| text(&dependency["pkg"])).collect::<Vec<_>>()

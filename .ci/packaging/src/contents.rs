@@ -1,4 +1,4 @@
-//! What is in every package: the program, its pages, completions and licence.
+//! The files in every package: the binary, man pages, shell completions and licence.
 
 use crate::Result;
 use flate2::{Compression, GzBuilder};
@@ -7,21 +7,21 @@ use std::io::Write;
 use std::path::Path;
 use std::process::Command;
 
-/// A file below `/usr`.
+/// A file to install under `/usr`.
 pub(crate) struct Item {
-    /// Such as `bin/engine`.
+    /// The relative path, such as `bin/engine`.
     pub(crate) path: String,
     pub(crate) mode: u32,
     pub(crate) bytes: Vec<u8>,
 }
 
-/// All files, and the time that they are dated.
+/// All files of a package and their modification time.
 pub(crate) struct Contents {
     pub(crate) items: Vec<Item>,
     pub(crate) date: u32,
 }
 
-/// Where shells look for completions of programs that came in packages.
+/// Where each shell looks for completions installed by packages.
 const COMPLETIONS: [(&str, &str); 3] = [
     ("bash", "share/bash-completion/completions/engine"),
     ("fish", "share/fish/vendor_completions.d/engine.fish"),
@@ -29,7 +29,7 @@ const COMPLETIONS: [(&str, &str); 3] = [
 ];
 
 impl Contents {
-    /// With pages and completions as `speaker` writes them.
+    /// Collects the files, running the `speaker` binary to generate man pages and completions.
     pub(crate) fn gather(program: &Path, speaker: &Path, date: u32) -> Result<Contents> {
         let item = |path: &str, mode, bytes| Item { path: path.to_owned(), mode, bytes };
         let mut items = vec![
@@ -37,10 +37,10 @@ impl Contents {
             item("share/doc/engine/copyright", 0o644, include_bytes!("../../../LICENSE").to_vec()),
         ];
         for (shell, path) in COMPLETIONS {
-            items.push(item(path, 0o644, said(speaker, &["completions".as_ref(), shell.as_ref()])?));
+            items.push(item(path, 0o644, capture_stdout(speaker, &["completions".as_ref(), shell.as_ref()])?));
         }
         let pages = tempfile::tempdir()?;
-        said(speaker, &["man".as_ref(), pages.path().as_os_str()])?;
+        capture_stdout(speaker, &["man".as_ref(), pages.path().as_os_str()])?;
         for page in std::fs::read_dir(pages.path())? {
             let page = page?;
             let path = format!("share/man/man1/{}.gz", page.file_name().to_string_lossy());
@@ -50,13 +50,13 @@ impl Contents {
         Ok(Contents { items, date })
     }
 
-    /// The program itself.
+    /// Returns the `engine` binary.
     pub(crate) fn program(&self) -> Result<&Item> {
         self.items.iter().find(|item| item.path == "bin/engine").ok_or_else(|| "there is no program".into())
     }
 }
 
-fn said(program: &Path, args: &[&OsStr]) -> Result<Vec<u8>> {
+fn capture_stdout(program: &Path, args: &[&OsStr]) -> Result<Vec<u8>> {
     let output = Command::new(program).args(args).output().map_err(|e| format!("{}: {e}", program.display()))?;
     if !output.status.success() {
         let command = args.first().map(|arg| arg.to_string_lossy()).unwrap_or_default();
@@ -65,7 +65,7 @@ fn said(program: &Path, args: &[&OsStr]) -> Result<Vec<u8>> {
     Ok(output.stdout)
 }
 
-/// Packs bytes, undated.
+/// Compresses `bytes` without a timestamp in the header.
 pub(crate) fn gzip(bytes: &[u8]) -> Result<Vec<u8>> {
     let mut packing = GzBuilder::new().write(Vec::new(), Compression::new(9));
     packing.write_all(bytes)?;

@@ -1,4 +1,4 @@
-//! A package for Debian and its kin: deb(5), deb-control(5).
+//! The package for Debian and its derivatives. See deb(5) and deb-control(5).
 
 use crate::contents::{Contents, Item, gzip};
 use crate::{LICENCE, Result, SUMMARY, VERSION, archive};
@@ -12,7 +12,7 @@ pub(crate) fn make(machine: &str, contents: &Contents) -> Result<Vec<u8>> {
     );
     let control = [Item { path: "control".into(), mode: 0o644, bytes: control.into_bytes() }];
     let control = gzip(&archive::tree("", &control, contents.date)?)?;
-    // Debian's zsh looks elsewhere than others.
+    // Debian's zsh uses a different completions directory.
     let place = |item: &Item| item.path.replace("zsh/site-functions", "zsh/vendor-completions");
     let items: Vec<Item> =
         contents.items.iter().map(|item| Item { path: place(item), mode: item.mode, bytes: item.bytes.clone() }).collect();

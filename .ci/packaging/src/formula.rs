@@ -1,22 +1,22 @@
-//! The formula by which Homebrew installs the program, made of the archives that lie in a folder: one for each machine.
+//! The Homebrew formula, generated from the per-target archives in a directory.
 
 use crate::{LICENCE, Result, SUMMARY, VERSION, digest};
 use std::fmt::Write;
 use std::path::Path;
 
-/// Homebrew's names of systems and processors, with Rust's.
-const MACHINES: [(&str, [(&str, &str); 2]); 2] = [
+/// Homebrew's operating system and CPU names, with the matching Rust targets.
+const PLATFORMS: [(&str, [(&str, &str); 2]); 2] = [
     ("macos", [("arm", "aarch64-apple-darwin"), ("intel", "x86_64-apple-darwin")]),
     ("linux", [("arm", "aarch64-unknown-linux-gnu"), ("intel", "x86_64-unknown-linux-gnu")]),
 ];
 
-/// Writes it for all archives that are there.
+/// Writes a formula that covers every archive present in `folder`.
 pub(crate) fn write(folder: &Path, address: &str) -> Result<()> {
     let mut text = format!("class Engine < Formula\n  desc \"{SUMMARY}\"\n  homepage \"{address}\"\n  version \"{VERSION}\"\n");
-    // Homebrew wants one licence or a choice.
+    // Homebrew takes a single licence or an `any_of` list.
     let licences: Vec<String> = LICENCE.split(" OR ").map(|licence| format!("\"{licence}\"")).collect();
     writeln!(text, "  license any_of: [{}]", licences.join(", "))?;
-    for (system, processors) in MACHINES {
+    for (system, processors) in PLATFORMS {
         let mut choices = String::new();
         for (processor, target) in processors {
             let name = format!("engine-{VERSION}-{target}.tar.gz");

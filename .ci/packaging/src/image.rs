@@ -1,10 +1,12 @@
-//! A container image as an archive that docker, podman and skopeo load: <https://github.com/opencontainers/image-spec>.
+//! An OCI image archive that docker, podman and skopeo can load:
+//! <https://github.com/opencontainers/image-spec>.
 
 use crate::contents::{Contents, Item, gzip};
 use crate::{Result, SUMMARY, VERSION, archive, digest};
 use serde_json::{Value, json};
 
-/// `base` is the file system below the program. Without one the image holds the program alone, for other images to copy it from.
+/// Builds the image on top of the `base` file system. Without a base, the image contains only the
+/// binary, for other images to copy.
 pub(crate) fn make(machine: &str, base: Option<Vec<u8>>, contents: &Contents) -> Result<Vec<u8>> {
     let program = contents.program()?;
     let program = Item { path: "usr/bin/engine".into(), mode: program.mode, bytes: program.bytes.clone() };

@@ -1,5 +1,5 @@
-//! Makes packages of a finished program: an archive, .deb, .rpm, a wheel, a container image and a Homebrew formula. The same program and
-//! time give the same bytes.
+//! Packages a compiled binary as a tar archive, .deb, .rpm, wheel, container image and Homebrew
+//! formula. The output is reproducible for a given binary and timestamp.
 
 mod archive;
 mod bill;
@@ -72,7 +72,7 @@ fn main() -> Result<()> {
     sum(&options.into)
 }
 
-/// Writes the digests of all packages in a folder, in the format of sha256sum(1).
+/// Writes the checksums of all packages in `folder`, in sha256sum(1) format.
 fn sum(folder: &Path) -> Result<()> {
     const SUMS: &str = "SHA256SUMS";
     let mut lines = Vec::new();

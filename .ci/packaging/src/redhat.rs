@@ -1,4 +1,4 @@
-//! A package for Red Hat's systems, Fedora, SUSE and their kin.
+//! The RPM package for Red Hat, Fedora, SUSE and related systems.
 
 use crate::contents::Contents;
 use crate::{LICENCE, Result, SUMMARY, VERSION};
@@ -6,11 +6,11 @@ use rpm::{BuildConfig, CompressionWithLevel, Dependency, FileOptions, PackageBui
 
 pub(crate) fn make(machine: &str, contents: &Contents) -> Result<Vec<u8>> {
     let mut package = PackageBuilder::new("engine", VERSION, LICENCE, machine, SUMMARY);
-    // Gzip is what every rpm reads.
+    // Every version of rpm supports gzip.
     package.using_config(BuildConfig::v4().compression(CompressionWithLevel::Gzip(9)).source_date(contents.date));
     package.build_host("localhost");
     package.description("Shows exactly what would change on Linux hosts, then changes that and nothing else.");
-    // The program's name stands in a package that Red Hat and SUSE call differently.
+    // Depend on the path, because Red Hat and SUSE give the package different names.
     package.requires(Dependency::any("/usr/bin/ssh"));
     for item in &contents.items {
         let mode = u16::try_from(item.mode)?;

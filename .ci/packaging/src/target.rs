@@ -1,15 +1,16 @@
-//! What each kind of package calls a machine.
+//! Architecture names in each package format.
 
 use crate::Result;
 
-/// A machine, by its names.
+/// A build target's names in each package format.
 pub(crate) struct Target {
     pub(crate) linux: Option<Linux>,
-    /// The platform tags of a wheel. A static program needs no version of a C library, so it fits the oldest that pip knows.
+    /// The wheel's platform tags. A static binary does not depend on the C library version, so it
+    /// uses the oldest tags that pip supports.
     pub(crate) wheel: &'static str,
 }
 
-/// The names of a machine with Linux.
+/// Architecture names in the Linux package formats.
 pub(crate) struct Linux {
     pub(crate) debian: &'static str,
     pub(crate) redhat: &'static str,
@@ -17,7 +18,7 @@ pub(crate) struct Linux {
 }
 
 impl Target {
-    /// By Rust's name.
+    /// Looks up a Rust target triple.
     pub(crate) fn of(name: &str) -> Result<Target> {
         let linux = |debian, redhat, container, wheel| Target { linux: Some(Linux { debian, redhat, container }), wheel };
         Ok(match name {

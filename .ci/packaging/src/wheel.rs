@@ -1,4 +1,5 @@
-//! A wheel, by which pip, uv and pipx install the program: <https://packaging.python.org/specifications/binary-distribution-format/>.
+//! A Python wheel, so that pip, uv and pipx can install the binary:
+//! <https://packaging.python.org/specifications/binary-distribution-format/>.
 
 use crate::contents::{Contents, Item};
 use crate::{LICENCE, Result, SUMMARY, VERSION};
@@ -9,7 +10,7 @@ use std::io::{Cursor, Write};
 use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, DateTime, ZipWriter};
 
-/// Its name, which says where it fits.
+/// Returns the wheel's file name, which includes its platform tags.
 pub(crate) fn name(platform: &str) -> String {
     format!("engine-{VERSION}-py3-none-{platform}.whl")
 }
@@ -23,7 +24,8 @@ pub(crate) fn make(platform: &str, contents: &Contents) -> Result<Vec<u8>> {
         |file: &str, text: String| Item { path: format!("engine-{VERSION}.dist-info/{file}"), mode: 0o644, bytes: text.into_bytes() };
     let mut items = Vec::new();
     for item in &contents.items {
-        // Programs go where the environment has its own; the rest lies below the environment's folder.
+        // Executables go in the environment's scripts directory, and everything else under its
+        // prefix.
         let path = match item.path.strip_prefix("bin/") {
             Some(name) => format!("engine-{VERSION}.data/scripts/{name}"),
             None => format!("engine-{VERSION}.data/data/{}", item.path),
@@ -42,7 +44,8 @@ pub(crate) fn make(platform: &str, contents: &Contents) -> Result<Vec<u8>> {
 
     let mut wheel = ZipWriter::new(Cursor::new(Vec::new()));
     for item in &items {
-        // The format knows no time before 1980, and no zone: all are of that day.
+        // ZIP timestamps start in 1980 and have no time zone, so every file gets that earliest
+        // date.
         let options = SimpleFileOptions::default().compression_method(CompressionMethod::Deflated).last_modified_time(DateTime::default());
         wheel.start_file(&*item.path, options.unix_permissions(item.mode))?;
         wheel.write_all(&item.bytes)?;

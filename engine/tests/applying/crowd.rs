@@ -1,4 +1,4 @@
-//! What a run over many hosts prints: it does not grow with them, and names whatever failed.
+//! Output of a run on many hosts: it does not grow with the host count, and it names every failure.
 
 use super::support::owned_by;
 use std::process::Command;
@@ -20,11 +20,12 @@ const SITE: &str = r#"
       when: inventory_hostname == 'web-9'
 "#;
 
-/// What `engine` prints for 30 hosts, of which three refuse connections, without times.
+/// Runs `engine` on 30 hosts, three of which refuse connections, and returns the output with
+/// durations masked.
 fn engine(args: &[&str]) -> String {
     let folder = tempfile::tempdir().unwrap();
     let host = |number: usize| match number % 10 {
-        // Nothing listens there.
+        // Nothing listens on this port.
         7 => format!("web-{number} ansible_host=127.0.0.{number} ansible_port=1\n"),
         _ => format!("web-{number} ansible_connection=local\n"),
     };

@@ -1,4 +1,4 @@
-//! Called as `ansible-playbook`: what it prints, by the options of Ansible's default output.
+//! Output when invoked as `ansible-playbook`, under the settings of Ansible's default callback.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -28,7 +28,7 @@ const SITE: &str = r#"
     - assert: {that: 1 == 1, quiet: true}
 "#;
 
-/// What it prints and its exit code, without what differs from run to run.
+/// Returns the output and exit code, with anything that varies between runs removed.
 fn run(settings: &[(&str, &str)], args: &[&str]) -> String {
     let folder = tempfile::tempdir().unwrap();
     let program = folder.path().join("ansible-playbook");
@@ -93,7 +93,7 @@ fn settings_are_told_as_ansible_config_does() {
     exit 0
     ");
     assert_eq!(run(&["view"]), format!("{text}exit 0"));
-    // Whatever `init` writes is understood, and changes nothing.
+    // The output of `init` is a valid configuration that changes no setting.
     std::fs::write(folder.path().join("all.cfg"), run(&["init"]).trim_end_matches("exit 0")).unwrap();
     assert_eq!(run(&["validate", "-c", "all.cfg"]), "exit 0");
     std::fs::write(folder.path().join("wrong.cfg"), "[defaults]\nforkz = 20\n").unwrap();
@@ -102,7 +102,8 @@ fn settings_are_told_as_ansible_config_does() {
     );
 }
 
-/// What ansible-runner makes of the output: it reads the marks, and for each a file.
+/// Parses the output as ansible-runner does: it finds the event markers and reads a file for each
+/// one.
 #[test]
 fn events_are_there_for_who_starts_it_by_ansible_runner() {
     let folder = tempfile::tempdir().unwrap();
@@ -133,6 +134,6 @@ fn events_are_there_for_who_starts_it_by_ansible_runner() {
         }
     }
     insta::assert_snapshot!(told.replace('"', ""));
-    // What is left of the output is what people know.
+    // Without the markers, the output is Ansible's usual output.
     assert!(marks.replace_all(&output, "").starts_with("\nPLAY [all] ***"), "{output:?}");
 }

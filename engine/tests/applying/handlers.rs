@@ -1,4 +1,4 @@
-//! A handler that was notified runs, whatever became of the run that notified it.
+//! A notified handler eventually runs, even if the run that notified it failed or was killed.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -30,7 +30,7 @@ fn site() -> tempfile::TempDir {
 
 fn engine(folder: &Path, args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
-    // As a user of their own, so that nothing of this machine's is met.
+    // Use a separate home directory to isolate the test from this machine's configuration.
     command.args(args).args(["-i", "hosts", "-l", "web"]).current_dir(folder).env_clear();
     command.env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", folder.join("home")).env("XDG_STATE_HOME", folder.join("state"));
     command
@@ -100,7 +100,7 @@ fn hosts_pause_for_handlers_only_where_one_may_have_been_notified() {
         std::fs::write(folder.join("site.yaml"), text).unwrap();
         run(folder, &["graph"]).matches("run notified handlers\"]").count()
     };
-    // After the tasks, and once more at the end of the play.
+    // Handlers are flushed after the tasks and again at the end of the play.
     assert_eq!([play(""), play("{ping: }")], [2, 2]);
     assert_eq!([play("{ping: , notify: Reload}"), play("{include_tasks: more.yaml}")], [3, 3]);
 }

@@ -1,4 +1,5 @@
-//! Hosts write down what they are told to be: `engine drift` and `engine history` read it.
+//! The ledger, in which hosts record their declared state, as read by `engine drift` and
+//! `engine history`.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -52,7 +53,7 @@ impl Site {
         std::fs::read_to_string(self.path("state/engine/ledger.json")).unwrap_or_default()
     }
 
-    /// What it prints, with its exit code.
+    /// Runs `engine`, asserts its exit code and returns its output.
     fn engine(&self, code: i32, args: &[&str]) -> String {
         let home: &Path = self.0.path();
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));

@@ -1,4 +1,4 @@
-//! `--profile` tells where the time of a plan or an apply went.
+//! `--profile` reports where a plan or an apply spent its time.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

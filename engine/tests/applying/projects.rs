@@ -1,4 +1,5 @@
-//! What hosts call a project does not depend on where it is cloned, and two of them never take one another's files.
+//! A project's name on hosts is independent of its clone location, and projects never take over
+//! each other's files.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -32,7 +33,7 @@ impl Site {
         self.0.path().join(name)
     }
 
-    /// A clone of a repository; one without an address was never pushed.
+    /// Creates a fake Git clone. An empty `address` means that it has no remote.
     fn clone(&self, folder: &str, address: &str, site: &str) {
         std::fs::create_dir_all(self.path(folder).join(".git")).unwrap();
         let remote = if address.is_empty() { String::new() } else { format!("[remote \"origin\"]\n\turl = {address}\n") };
@@ -59,7 +60,8 @@ impl Site {
     }
 }
 
-/// `tests/released/ledger.json` is what 0.1.0 wrote after three files from a clone in the folder `shop`.
+/// Version 0.1.0 wrote `tests/released/ledger.json` after creating three files from a clone in the
+/// directory `shop`.
 #[test]
 fn released_ledgers_are_taken_over() {
     let site = Site::new();
@@ -76,7 +78,7 @@ fn released_ledgers_are_taken_over() {
     std::fs::create_dir_all(site.path("state/engine")).unwrap();
     std::fs::write(site.path("state/engine/ledger.json"), ledger).unwrap();
 
-    // Who has the same folder's name, but other things in it, takes nothing.
+    // A project with the same directory name but different resources takes over nothing.
     site.clone("other/shop", "https://example.org/others/shop", &SITE.replace("/settings", "/theirs").replace("/page", "/theirs-too"));
     assert!(site.engine(0, &["plan", "--prune", "other/shop/site.yaml"]).contains("2 to create."));
 
@@ -145,9 +147,9 @@ fn applies_tell_of_other_names_and_of_what_stays() {
     assert!(said.contains("engine project rename 'job-1/site.yaml' 'job-2/site.yaml'"), "{said}");
 }
 
-/// Relays one connection to an agent, and holds back all ledger queries until another message comes. Returns that message, or `None` if the
-/// controller waits for an answer first.
-fn sent_behind_the_last_question(listener: &UnixListener, home: &Path) -> Option<ToAgent> {
+/// Relays one connection to an agent and holds back all ledger queries until another message
+/// arrives. Returns that message, or `None` if the controller waits for a response first.
+fn message_after_ledger_queries(listener: &UnixListener, home: &Path) -> Option<ToAgent> {
     let (mut controller, _) = listener.accept().unwrap();
     let mut agent = Command::new(env!("CARGO_BIN_EXE_engine"));
     agent.arg("agent").env("HOME", home).env("XDG_STATE_HOME", home.join("state"));
@@ -184,7 +186,7 @@ fn an_apply_ends_in_one_round_trip_beside_other_projects() {
     std::fs::write(site.path("hosts"), hosts.replace("=local", &format!("=socket ansible_host={}", site.path("agent").display()))).unwrap();
     site.clone("shop", "https://example.org/team/shop", SITE);
     let home = site.0.path().to_owned();
-    let relay = std::thread::spawn(move || sent_behind_the_last_question(&listener, &home));
+    let relay = std::thread::spawn(move || message_after_ledger_queries(&listener, &home));
     site.engine(0, &["apply", "--yes", "shop/site.yaml"]);
     let behind = relay.join().unwrap();
     assert!(matches!(behind, Some(ToAgent::Close { .. })), "{behind:?}");

@@ -1,4 +1,5 @@
-//! The page for browsers, in a browser: what it shows, its filters, diffs, views and keys, and that a large one is drawn only where it is looked at.
+//! Browser tests of the HTML report: content, filters, diffs, views, keyboard shortcuts and
+//! incremental rendering of large plans.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -51,14 +52,14 @@ fn a_page_is_read_filtered_and_clicked() {
     assert_eq!(count("img"), 0);
     assert_eq!(browser.run("return performance.getEntriesByType('resource').length"), 0, "no request leaves the page");
 
-    // Inline, then side by side.
+    // Inline diff, then side by side.
     assert_eq!(text("tr.minus td:last-child"), "-two");
     browser.click("#sides");
     assert_eq!(count(".diff.sides td.minus"), 1);
     assert_eq!(text(".diff.sides td.minus"), "two");
     assert_eq!(text(".diff.sides td.plus"), "three");
 
-    // Filters, alone and together.
+    // Filters.
     browser.click("[data-action=update]");
     assert_eq!(count(".row"), 1);
     browser.click("[data-action=update]");
@@ -77,7 +78,7 @@ fn a_page_is_read_filtered_and_clicked() {
     browser.run("document.querySelector('#text').value = ''; document.querySelector('#text').dispatchEvent(new Event('input'))");
     browser.until("return document.querySelectorAll('.row').length === 3");
 
-    // By keyboard: to the second resource, closed and opened again; the views; light and dark.
+    // Keyboard shortcuts: move to a resource, collapse it, switch views and focus the search box.
     browser.keys("\u{e00c}jjj");
     assert_eq!(browser.run("return document.activeElement.parentElement.open"), true);
     browser.keys("\u{e007}");
@@ -87,10 +88,10 @@ fn a_page_is_read_filtered_and_clicked() {
     browser.keys("1/");
     assert_eq!(browser.run("return document.activeElement.id"), "text");
 
-    // On a phone nothing is wider than the screen, in either shade.
+    // Nothing overflows a phone screen in either colour scheme.
     for shade in ["light", "dark"] {
         browser.phone(shade);
-        // The page is told of it by an event, which may come after the command's answer.
+        // The page is notified by an event, which may arrive after the command's response.
         browser.until(&format!("return document.documentElement.dataset.shade === {shade:?}"));
         assert_eq!(browser.run("return document.documentElement.scrollWidth <= innerWidth && innerWidth <= 400"), true);
     }
@@ -104,8 +105,9 @@ fn a_page_is_read_filtered_and_clicked() {
     assert!(count("#graph .scroll rect").as_u64().unwrap() >= 3, "the graph is drawn");
 }
 
-/// A plan of another program's making would be refused: the smallest true one, with this many changes put in.
-fn large(folder: &Path, hosts: usize, changes: usize) {
+/// Writes a plan and its report with `changes` changes on each of `hosts` hosts. Extends a minimal
+/// real plan, because a hand-made one would be rejected.
+fn write_large_report(folder: &Path, hosts: usize, changes: usize) {
     std::fs::write(folder.join("site.yaml"), "- hosts: all\n  gather_facts: false\n  tasks: []\n").unwrap();
     let mut plan: Value = serde_json::from_str(&engine(folder, &["plan", "-i", "a,", "--format", "json", "site.yaml"])).unwrap();
     let names: Vec<String> = (0..hosts).map(|n| format!("host-{n:03}.example.org")).collect();
@@ -113,7 +115,7 @@ fn large(folder: &Path, hosts: usize, changes: usize) {
         let diff = format!("@@ -1,2 +1,2 @@\n name {host}\n-value {task}\n+value {}\n", task + 1);
         let fields =
             json!([{"name": "content", "before": null, "after": null, "diff": diff}, {"name": "mode", "before": "0644", "after": "0600"}]);
-        // Half of the changes are the host's own.
+        // Half of the changes are specific to the host.
         let path = if task.is_multiple_of(2) { format!("/etc/app/{task}.conf") } else { format!("/etc/app/{host}/{task}.conf") };
         json!({"status": "ok", "changed": "yes", "changes": [{"action": "update", "kind": "file", "name": path, "fields": fields}]})
     };
@@ -130,8 +132,8 @@ fn large(folder: &Path, hosts: usize, changes: usize) {
 fn a_large_page_is_drawn_in_parts() {
     let Some(browser) = Browser::start() else { return };
     let folder = tempfile::tempdir().unwrap();
-    large(folder.path(), 500, 200);
-    // Whatever else runs here takes its share: the best of a few counts.
+    write_large_report(folder.path(), 500, 200);
+    // Take the best of several attempts, because other processes compete for the CPU.
     let opened = (0..4).map(|_| browser.open(&folder.path().join("plan.html"))).min().unwrap();
     assert!(opened < 2000, "500 hosts x 200 changes: open after {opened} ms");
     let drawn = browser.run("return document.querySelectorAll('*').length").as_u64().unwrap();

@@ -1,4 +1,4 @@
-//! A run that broke off goes on where it did: what was done is not done again, and comes to the same.
+//! Resuming an interrupted run: completed tasks are not repeated, and the end result is the same.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -44,7 +44,7 @@ impl Site {
         said
     }
 
-    /// Starts an apply, and waits until it has made a file.
+    /// Starts an apply and waits until it has created `file`.
     fn begin(&self, file: &str) -> Child {
         let mut run = self.command(&["apply", "--yes"]).stderr(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
         let comes = (0..1000).any(|_| {
@@ -58,7 +58,7 @@ impl Site {
         run
     }
 
-    /// The files of runs that hosts keep.
+    /// Lists the run state files stored on the hosts.
     fn kept(&self) -> Vec<PathBuf> {
         let all = std::fs::read_dir(self.path("state/engine/runs")).into_iter().flatten().flatten().map(|entry| entry.path());
         all.collect()
@@ -269,7 +269,7 @@ fn jobs_and_tries_are_taken_up() {
 fn handlers_survive_steps_that_are_done_anew() {
     let site = Site::new(SITE);
     site.engine(3, &["apply", "--yes", "-l", "a"]);
-    // What comes after this is done anew, and finds the settings as they should be.
+    // Every task after the edited one runs again and finds the settings already correct.
     site.write("site.yaml", &SITE.replace("date +%N", "cat {{ out }}.conf"));
     site.write("open", "");
     site.engine(0, &["apply", "--yes", "--resume", "-l", "a"]);

@@ -1,4 +1,4 @@
-//! `engine run`: one task on hosts, without a playbook.
+//! `engine run`: runs a single task on hosts without a playbook.
 
 use std::process::{Command, Stdio};
 

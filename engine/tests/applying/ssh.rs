@@ -1,4 +1,4 @@
-//! Connections to a private sshd on loopback, with the real program as the agent.
+//! SSH connections to a private sshd on loopback, with the real binary as the agent.
 
 use crate::support::{Server, left_out};
 use engine::error::Kind;
@@ -12,7 +12,7 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Connections to the server.
+/// Builds connections to the test server.
 trait Connects {
     fn ssh(&self, key: &str, known: &str) -> Ssh;
     fn connection(&self, ssh: Ssh) -> Connection;
@@ -35,7 +35,7 @@ impl Connects for Server {
     }
 
     fn connection(&self, ssh: Ssh) -> Connection {
-        // The folder's name keeps the masters of parallel tests apart.
+        // The port in the host name keeps the control masters of parallel tests separate.
         Connection { host: format!("web{}", self.port), kind: ConnectionKind::Ssh(ssh) }
     }
 
@@ -56,7 +56,7 @@ fn ping(live: bool) -> Request {
     Request { id: 5, module: "ping".into(), live, ..Request::default() }
 }
 
-fn sudo_to_nobody() -> bool {
+fn can_sudo_to_nobody() -> bool {
     Command::new("sudo").args(["-n", "-u", "nobody", "true"]).output().is_ok_and(|out| out.status.success())
 }
 
@@ -78,7 +78,7 @@ async fn raw_lines_run_and_the_master_is_found_again() {
     remotes_two.reset(&connection).await;
     let third = remotes_two.raw(&connection, None, parent).await.unwrap().text();
     assert_ne!(second, third, "a reset connects anew");
-    if sudo_to_nobody() {
+    if can_sudo_to_nobody() {
         let out = remotes_two.raw(&connection, Some(&user("nobody")), "id -un").await.unwrap();
         assert_eq!(out.text(), "nobody\n", "{}", out.errors());
     }
@@ -115,7 +115,8 @@ async fn refusals_say_why() {
 async fn a_jump_host_is_passed_through() {
     let Some(server) = Server::start() else { return };
     let mut ssh = server.ssh("user", "known");
-    // -J reads neither -i nor -o, so the way over the jump host is a ProxyCommand with the same options. The first time it is overrun.
+    // `-J` ignores `-i` and `-o`, so reach the jump host through a `ProxyCommand` with the same
+    // options. The first attempt fails, as if the jump host were overloaded.
     let proxy = format!(
         "ProxyCommand=sh -c 'test -e {0}/tried || {{ touch {0}/tried; exit 1; }}; exec ssh -F none -i {0}/user -o UserKnownHostsFile={0}/known -p {1} -W %h:%p 127.0.0.1'",
         server.dir.path().display(),
@@ -182,7 +183,7 @@ async fn agents_are_sent_once_and_answer() {
 #[tokio::test(flavor = "multi_thread")]
 async fn users_have_agents_of_their_own_and_share_the_plan() {
     let Some(server) = Server::start() else { return };
-    if !sudo_to_nobody() {
+    if !can_sudo_to_nobody() {
         return left_out("this user may not become `nobody` by sudo");
     }
     let (connection, remotes) = (server.good(), remotes());
@@ -207,7 +208,7 @@ async fn a_killed_connection_is_told_and_made_anew() {
         Request { module: "command".into(), args: [(Value::str("cmd"), Value::str("sleep 30"))].into_iter().collect(), ..ping(true) };
     let kill = async {
         tokio::time::sleep(Duration::from_millis(300)).await;
-        // The session process of sshd, which holds the connection.
+        // The parent is the sshd session process that holds the connection.
         remotes.raw(&connection, None, "kill $PPID").await
     };
     let (broken, _) = tokio::join!(remotes.run(&connection, None, sleep), kill);

@@ -1,4 +1,4 @@
-//! `engine test`: playbooks that keep their promises, and some that do not.
+//! `engine test`, with playbooks that pass its checks and playbooks that do not.
 
 use std::process::{Command, Stdio};
 

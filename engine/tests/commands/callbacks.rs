@@ -1,4 +1,4 @@
-//! Callbacks that users wrote, those that the program has itself, and notifications.
+//! Custom callback plugins, built-in callbacks and notifications.
 
 use crate::called::Place;
 use serde_json::{Value as Json, json};
@@ -8,7 +8,7 @@ use std::net::TcpListener;
 const SITE: &str = "- name: First\n  hosts: all\n  gather_facts: false\n  tasks:\n    - name: Say\n      debug: {msg: hi}\n    - name: Each\n      command: echo {{ item }}\n\
 \x20     loop: [1, 2]\n    - name: Break\n      command: \"false\"\n      when: inventory_hostname == 'b'\n    - name: After\n      debug: {msg: still}\n";
 
-const NOTES: &str = "
+const NOTES_PLUGIN: &str = "
 DOCUMENTATION = '''
 name: notes
 options:
@@ -49,7 +49,7 @@ class CallbackModule(CallbackBase):
         self._display.display('noted')
 ";
 
-const OUTPUT: &str = "
+const STDOUT_PLUGIN: &str = "
 from ansible.plugins.callback.default import CallbackModule as Default
 
 
@@ -70,7 +70,7 @@ fn play(place: &Place, settings: &[(&str, &str)]) -> (String, String, i32) {
 
 #[test]
 fn plugins_beside_a_playbook_hear_what_happens() {
-    let place = Place::new(&[("site.yml", SITE), ("callback_plugins/notes.py", NOTES)]);
+    let place = Place::new(&[("site.yml", SITE), ("callback_plugins/notes.py", NOTES_PLUGIN)]);
     let (said, errors, code) = play(&place, &[("NOTES_FILE", "written")]);
     assert!(code == 2 && said.ends_with("noted\n") && errors.contains("in callback plugin (notes): broken"), "{said}{errors}");
     let notes = std::fs::read_to_string(place.path().join("written")).unwrap();
@@ -94,7 +94,7 @@ fn plugins_beside_a_playbook_hear_what_happens() {
 
 #[test]
 fn a_plugin_may_change_a_part_of_the_output() {
-    let place = Place::new(&[("site.yml", SITE), ("callback_plugins/short.py", OUTPUT)]);
+    let place = Place::new(&[("site.yml", SITE), ("callback_plugins/short.py", STDOUT_PLUGIN)]);
     let (said, errors, _) = play(&place, &[("ANSIBLE_STDOUT_CALLBACK", "short")]);
     assert!(said.contains("\n~ Say\nok: [a] => {\n    \"msg\": \"hi\"\n}\n") && said.contains("\nnothing for a\n"), "{said}{errors}");
     assert!(said.contains("PLAY [First]") && said.contains("PLAY RECAP") && !said.contains("TASK [Say]"), "{said}");
@@ -197,7 +197,7 @@ fn each_task_is_asked_about() {
     assert!(said.matches("Perform task").count() == 1 && said.contains("ok=3 "), "{said}");
 }
 
-const ALL: &str = "
+const ALL_EVENTS_PLUGIN: &str = "
 import functools
 
 from ansible.plugins.callback import CallbackBase
@@ -221,7 +221,7 @@ fn plugins_hear_of_all_that_ansible_tells() {
     let site = "- hosts: all\n  gather_facts: false\n  vars_prompt: {name: colour, default: green}\n  handlers:\n    - {name: told, debug: {msg: now}}\n  tasks:\n\
         \x20   - {command: 'true', notify: told}\n    - include_tasks: more.yml\n    - {command: 'true', async: 5, poll: 1}\n\
         - hosts: nobody\n- hosts: all\n  gather_facts: false\n  max_fail_percentage: 0\n  tasks:\n    - include_role: {name: missing}\n";
-    let place = Place::new(&[("site.yml", site), ("more.yml", "- debug: msg=more\n"), ("callback_plugins/all.py", ALL)]);
+    let place = Place::new(&[("site.yml", site), ("more.yml", "- debug: msg=more\n"), ("callback_plugins/all.py", ALL_EVENTS_PLUGIN)]);
     let settings = [("ANSIBLE_STDOUT_CALLBACK", "all"), ("ANSIBLE_HOST_PATTERN_MISMATCH", "ignore")];
     let (said, errors, _) = place.run("ansible-playbook", &["-i", "a,", "-c", "local", "site.yml"], &settings, "");
     let count = |name: &str| said.lines().filter(|line| *line == name).count();
@@ -233,7 +233,7 @@ fn plugins_hear_of_all_that_ansible_tells() {
         ("playbook_on_include", 1),
         ("playbook_on_no_hosts_matched", 1),
         ("runner_on_async_ok", 1),
-        // The include itself works; the role that it names fails.
+        // The include task itself succeeds; loading the role fails.
         ("runner_on_ok", 6),
         ("runner_on_failed", 1),
         ("playbook_on_no_hosts_remaining", 2),

@@ -1,4 +1,4 @@
-//! Programs of Ansible by their names, in a folder of their own.
+//! Runs the binary under the names of Ansible's commands, in a temporary directory.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -7,7 +7,7 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// A folder that is also the home.
+/// A temporary directory that is both the working directory and the home directory.
 pub(crate) struct Place(pub(crate) tempfile::TempDir);
 
 impl Place {
@@ -27,7 +27,8 @@ impl Place {
         std::fs::write(path, text).unwrap();
     }
 
-    /// What a program prints, with its exit code; the place is called `[here]`.
+    /// Runs `program` and returns its stdout, stderr and exit code. The directory's path is
+    /// replaced with `[here]`.
     pub(crate) fn run(&self, program: &str, args: &[&str], settings: &[(&str, &str)], input: &str) -> (String, String, i32) {
         let link = self.path().join("bin").join(program);
         std::fs::create_dir_all(self.path().join("bin")).unwrap();
@@ -36,7 +37,7 @@ impl Place {
         command.args(args).current_dir(self.path()).env_clear().env("PATH", std::env::var_os("PATH").unwrap());
         command.env("HOME", self.path()).env("XDG_STATE_HOME", self.path().join(".state")).envs(settings.iter().copied());
         let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-        // A program that reads nothing may be gone already.
+        // A program that reads no input may already have exited.
         let _ = process.stdin.take().unwrap().write_all(input.as_bytes());
         let output = process.wait_with_output().unwrap();
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace(&self.path().display().to_string(), "[here]");

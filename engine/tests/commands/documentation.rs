@@ -1,4 +1,4 @@
-//! `ansible-doc`: this program's modules, those of collections and files, and roles.
+//! `ansible-doc` for built-in modules, collection modules, local modules and roles.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

@@ -1,4 +1,4 @@
-//! Settings of `ansible.cfg` for what `ansible-playbook` prints and leaves behind.
+//! `ansible.cfg` settings that control the output of `ansible-playbook` and the files it writes.
 
 use super::called::Place;
 

@@ -9,7 +9,7 @@ use std::process::Command;
 const SITE: &str =
     "- hosts: localhost\n  gather_facts: false\n  tasks:\n    - debug: {msg: \"{{ greeting }} from {{ playbook_dir | basename }}\"}\n";
 
-/// A place with a repository of playbooks; `git` runs in it.
+/// Creates a directory with a Git repository of playbooks, on which the `git` helper operates.
 fn repository() -> Place {
     let place = Place::new(&[("playbooks/local.yml", SITE), ("playbooks/ansible.cfg", "[defaults]\nstdout_callback = yaml\n")]);
     git(&place, &["init", "-q", "-b", "main", "."]);

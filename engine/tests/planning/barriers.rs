@@ -1,11 +1,11 @@
-//! Where hosts wait for each other, as Ansible's order of tasks has them do.
+//! Barriers: points at which hosts wait for each other to preserve Ansible's task order.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::process::Command;
 
-/// How often two hosts wait for each other in a play of these tasks.
-fn waits(tasks: &str) -> usize {
+/// Counts the barriers in a two-host play with these tasks.
+fn count_barriers(tasks: &str) -> usize {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts"), "a\nb\n").unwrap();
     std::fs::write(folder.path().join("site.yaml"), format!("- hosts: all\n  gather_facts: false\n  tasks: [{tasks}]\n")).unwrap();
@@ -18,12 +18,13 @@ fn waits(tasks: &str) -> usize {
 #[test]
 fn libraries_wait_for_the_server_that_has_them() {
     let copy = "{copy: {dest: /srv/x, content: x}}";
-    assert_eq!(waits(&format!("{copy}, {copy}")), 0);
-    // Before the first of them another host may have started the server; what comes after the last waits until all have begun.
-    assert_eq!(waits(&format!("{copy}, {{pip: {{name: one}}}}, {copy}")), 2);
+    assert_eq!(count_barriers(&format!("{copy}, {copy}")), 0);
+    // One barrier precedes the first install, because another host may be starting the package
+    // server. Tasks after the last install wait until all hosts have started it.
+    assert_eq!(count_barriers(&format!("{copy}, {{pip: {{name: one}}}}, {copy}")), 2);
     assert_eq!(
-        waits(&format!("{copy}, {{pip: {{name: one}}}}, {{pip: {{name: two}}}}, {{npm: {{name: three, global: true}}}}, {copy}")),
+        count_barriers(&format!("{copy}, {{pip: {{name: one}}}}, {{pip: {{name: two}}}}, {{npm: {{name: three, global: true}}}}, {copy}")),
         4
     );
-    assert_eq!(waits(&format!("{copy}, {{pip: {{name: one}}}}, {{command: 'true'}}, {{pip: {{name: two}}}}")), 3);
+    assert_eq!(count_barriers(&format!("{copy}, {{pip: {{name: one}}}}, {{command: 'true'}}, {{pip: {{name: two}}}}")), 3);
 }

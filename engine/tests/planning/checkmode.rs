@@ -1,6 +1,8 @@
-//! Situations that break Ansible's check mode (tests/checkmode): what a plan shows of each, beside what ansible-core's `--check` did.
+//! Scenarios that break Ansible's check mode (`tests/checkmode`): each plan, next to the result of
+//! ansible-core's `--check`.
 //!
-//! `tests/checkmode/record` writes down ansible-core's side again. With `ENGINE_RECORD` set, this writes the plans and the table.
+//! `tests/checkmode/record` regenerates ansible-core's results. Set `ENGINE_RECORD` to regenerate
+//! the plans and the table.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -12,7 +14,7 @@ fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/checkmode")
 }
 
-/// What a plan of a situation shows: its lines, without what stands below them, and the exit code.
+/// Plans a scenario and returns the exit code and the plan's entries, without their detail lines.
 fn plan(situation: &Path) -> String {
     let root = tempfile::tempdir().unwrap();
     let extra = format!("root={}", root.path().display());
@@ -37,7 +39,7 @@ fn read(situation: &Path, name: &str) -> String {
     std::fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()))
 }
 
-/// The table in Markdown, made of what the folders hold.
+/// Builds the Markdown table from the files in the scenario directories.
 fn table(situations: &[PathBuf]) -> String {
     let mut out = String::from("| situation | `ansible-playbook --check` | `engine plan` |\n|---|---|---|\n");
     for situation in situations {

@@ -1,4 +1,4 @@
-//! Files that hold secrets: plans show all of their text but what is made of these.
+//! Plans show files that contain secrets with only the secret-derived text redacted.
 
 use std::path::Path;
 use std::process::Command;
@@ -56,7 +56,7 @@ fn only_secrets_are_covered() {
 
     write("plain.j2", &FILES[1].1.replace("green", "red"));
     let changed = engine(folder.path(), "Canary-48", 0, &["plan", "--diff", "--out", "plan.json", "-i", "hosts", "--sensitive", "pin"]);
-    // Of what was there, nobody knows which lines held one.
+    // In the old content, it is unknown which lines held a secret.
     shows(
         &changed,
         &[

@@ -1,6 +1,7 @@
-//! Whatever names, files, facts and output hold: in no format does it act, and what is shown can be read back.
+//! Text from names, files, facts and command output is inert in every output format, and the
+//! original can be recovered from what is shown.
 //!
-//! `ENGINE_SEED=N` tries one text again.
+//! Set `ENGINE_SEED=N` to rerun a single seed.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -16,7 +17,8 @@ use pulldown_cmark::{Event, Options, Parser, Tag};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// Parts of texts that mean something to somebody; all controls come beside them.
+/// Fragments with special meaning to some terminal, markup language or CI system. Control
+/// characters are generated separately.
 const PARTS: [&str; 46] = [
     "a",
     "word",
@@ -84,7 +86,7 @@ struct Dice(u64);
 
 impl Dice {
     fn roll(&mut self, sides: usize) -> usize {
-        // Knuth's MMIX generator; its upper bits are the better ones.
+        // Knuth's MMIX generator; its upper bits are the most random.
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) as usize % sides
     }
@@ -102,8 +104,9 @@ impl Dice {
     }
 }
 
-/// Nothing steers a terminal, hides or reorders text, or speaks to a CI system.
-fn is_harmless(what: &str, text: &str) {
+/// Asserts that nothing in `text` controls a terminal, hides or reorders text, or issues a CI
+/// command.
+fn assert_inert(what: &str, text: &str) {
     let acts = |c: char| c.is_control() && !matches!(c, '\n' | '\t') || HIDDEN.contains(&c);
     if let Some(at) = text.find(acts) {
         let start = text[..at].rfind('\n').map_or(0, |at| at + 1);
@@ -148,8 +151,9 @@ fn seeds(many: u64) -> Vec<u64> {
     std::env::var("ENGINE_SEED").map_or_else(|_| (0..many).collect(), |seed| vec![seed.parse().unwrap()])
 }
 
-/// What a reader of Markdown sees, where nothing but text, code and this program's own frame may stand.
-fn read(text: &str) -> String {
+/// Returns the visible text of Markdown, and asserts that it contains only text, code and the
+/// program's own markup.
+fn visible_text(text: &str) -> String {
     let options = Options::ENABLE_TABLES | Options::ENABLE_STRIKETHROUGH | Options::ENABLE_TASKLISTS;
     let own = ["<!-- engine plan -->", "<details><summary>", "</details>"];
     let mut seen = String::new();
@@ -175,27 +179,27 @@ fn read(text: &str) -> String {
 fn plans_show_everything_and_nothing_acts() {
     for seed in seeds(500) {
         let mut dice = Dice(seed);
-        // Short enough to be shown whole.
+        // Short enough not to be truncated.
         let name: String = dice.text(8).chars().take(50).collect();
         let (name, content) = (if name.trim().is_empty() { "x".into() } else { name }, dice.text(40));
         let plan = plan(&name, &content);
         let style = plan_text::Style { paint: Paint { colour: false }, width: usize::MAX, all: false };
         let text = plan_text::styled(&plan, style);
-        is_harmless("text", &text);
+        assert_inert("text", &text);
         let lines = content.split('\n');
-        // A short text of one line stands beside the file's name.
+        // Short single-line content is shown next to the file name.
         let shown = |line: &str| [format!("      +{line}\n"), format!("\"{line}\"")].iter().any(|shown| original(&text).contains(shown));
         assert!(lines.clone().all(shown), "seed {seed}: {content:?} in\n{text}");
         assert!(original(&text).contains(&format!("  # {name} ({name})\n")), "seed {seed}: {name:?} in\n{text}");
 
         let comment = markdown::render(&plan, 65_000);
-        is_harmless("markdown", &comment);
-        let seen = read(&comment);
+        assert_inert("markdown", &comment);
+        let seen = visible_text(&comment);
         assert!(lines.clone().all(|line| original(&seen).contains(&format!("+{line}\n"))), "seed {seed}: {content:?} in\n{comment}");
         assert!(original(&seen).contains(&name), "seed {seed}: {name:?} in\n{comment}");
 
         let page = html::Page { plan: &plan, about: name.clone(), graph: None, timeline: None }.render();
-        is_harmless("html", &page);
+        assert_inert("html", &page);
         assert_eq!((page.matches("<script").count(), page.matches("</script").count()), (2, 2), "seed {seed}");
         let data = page.split("id=\"data\">").nth(1).unwrap().split("</script>").next().unwrap();
         let data: serde_json::Value = serde_json::from_str(data).unwrap();
@@ -204,7 +208,7 @@ fn plans_show_everything_and_nothing_acts() {
         assert!(lines.clone().all(|line| diff.contains(&format!("+{line}\n"))), "seed {seed}");
 
         let report = junit::render(&plan);
-        is_harmless("junit", &report);
+        assert_inert("junit", &report);
         let plain = [("&#10;", "\n"), ("&#9;", "\t"), ("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&amp;", "&")];
         let tags = report.matches('<').count();
         assert_eq!(tags, 12, "seed {seed}: {report}");
@@ -226,14 +230,14 @@ fn plans_show_everything_and_nothing_acts() {
             digest: None,
         };
         let text = saved.text();
-        is_harmless("json", &text);
+        assert_inert("json", &text);
         let back: Saved = serde_json::from_str(&text).unwrap();
         assert_eq!((&back.program, &back.plan.plays[0].tasks[0].name), (&name, &name), "seed {seed}");
         assert!(!back.is_edited(), "seed {seed}");
     }
 }
 
-/// What a program says on both of its outputs.
+/// Runs a program and returns its stdout followed by its stderr.
 fn said(folder: &Path, program: &Path, args: &[&str]) -> String {
     let mut command = Command::new(program);
     command.args(args).current_dir(folder).env_clear().env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", folder);
@@ -257,7 +261,7 @@ fn no_command_lets_anything_act() {
             {"set_fact": {"fact": "{{ r.stdout }}"}},
             {"fail": {"msg": "{{ fact }}"}},
         ]}]);
-        // YAML takes some characters only where they are escaped.
+        // YAML accepts some characters only in escaped form.
         let site = site.to_string();
         let units = site.encode_utf16().map(|unit| match u8::try_from(unit) {
             Ok(ascii) if ascii.is_ascii() => char::from(ascii).to_string(),
@@ -274,7 +278,7 @@ fn no_command_lets_anything_act() {
             if std::env::var_os("ENGINE_SEED").is_some() {
                 println!("{args:?}\n{said}");
             }
-            is_harmless(&format!("seed {seed}: {args:?}"), &said);
+            assert_inert(&format!("seed {seed}: {args:?}"), &said);
             said
         };
         shown(engine, &["plan", "-i", "hosts", "--out", "plan.json"]);

@@ -1,4 +1,5 @@
-//! A saved plan knows its tasks again, whichever host answers first, and whichever hosts there are.
+//! A saved plan's tasks are matched correctly, regardless of which hosts exist and which responds
+//! first.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -32,7 +33,7 @@ const ONE: &str = "- copy: {dest: \"{{ playbook_dir }}/{{ inventory_hostname }}-
 struct Site(tempfile::TempDir);
 
 impl Site {
-    /// Runs it where these hosts are there, and answer in this order.
+    /// Runs `engine` with an inventory of `hosts`, which respond in the given order.
     fn engine(&self, hosts: &[&str], args: &[&str]) -> (i32, String) {
         let path = self.0.path();
         let sites = |host: &str| match host {
@@ -56,7 +57,7 @@ impl Site {
         (output.status.code().unwrap(), said)
     }
 
-    /// How many files a host has got.
+    /// Counts the files created for `host`.
     fn made(&self, host: &str) -> usize {
         let names = std::fs::read_dir(self.0.path()).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
         names.filter(|name| name.starts_with(&format!("{host}-")) && !name.ends_with("fails")).count()

@@ -1,4 +1,5 @@
-//! A plan shows what the apply will do, or says that it cannot know. So its saved form applies to an untouched host.
+//! A plan either shows what the apply will do or marks it as unknown, so a saved plan always
+//! applies to an untouched host.
 
 use crate::refusals::MARKER_MODULE;
 use crate::support::project::Project;

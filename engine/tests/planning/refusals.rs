@@ -13,7 +13,8 @@ if missing and not module.check_mode:
 module.exit_json(changed=missing, answer=42)
 "#;
 
-/// The plan takes this task for read-only. In the apply, it alters the host as an outsider would.
+/// A task that the plan treats as read-only. During the apply, it simulates an outside change to
+/// the host.
 const TAMPER: &str = "
     - {shell: rm marker done; echo precious > stray, changed_when: false}
     - {stat: {path: stray}, register: stray}";
@@ -122,7 +123,8 @@ fn a_plan_that_reached_no_host_says_so() {
     assert!(plan.contains("Saved, but the plan reached no host"), "{plan}");
 }
 
-/// `released/c0b52f9c/plan.json` was written by that commit. It is certain about values that are now known after apply.
+/// `released/c0b52f9c/plan.json` was written by that commit. It has concrete values for fields that
+/// are now "known after apply".
 #[test]
 fn a_plan_of_the_second_release_is_applied() {
     let fixture = |name: &str| std::fs::read_to_string(format!("{}/tests/released/c0b52f9c/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap();

@@ -1,4 +1,5 @@
-//! Whoever reviews a plan sees what is done: edits, other users' files, lost output and unasked applies.
+//! What is applied is what the reviewer saw. Covers edited plans, other users' files, lost output
+//! and confirmation prompts.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -28,7 +29,7 @@ impl Site {
         std::fs::read_to_string(self.path().join(name)).unwrap_or_default()
     }
 
-    /// A line of a shell in which `engine` is the program: its exit code, and what it said.
+    /// Runs a shell command with `engine` on `PATH`, and returns its exit code and output.
     fn shell(&self, line: &str) -> (i32, String) {
         let bin = Path::new(env!("CARGO_BIN_EXE_engine")).parent().unwrap();
         let path = format!("{}:{}", bin.display(), std::env::var("PATH").unwrap());
@@ -81,7 +82,7 @@ fn what_was_edited_is_refused_before_anything_changes() {
         let (code, said) = site.shell("engine apply --yes plan.json");
         assert_eq!((code, site.read("out")), (5, before.clone()), "{from}: {said}");
 
-        // Whoever knows the format can make its digest fit.
+        // Anyone who knows the format can make the digest check pass.
         let mut saved: Saved = serde_json::from_str(&site.read("plan.json")).unwrap();
         saved.digest = None;
         site.write("plan.json", &saved.text());
@@ -96,7 +97,7 @@ fn what_was_edited_is_refused_before_anything_changes() {
     assert!(site.read("out").ends_with("PermitRootLogin no\n"));
 }
 
-/// `tests/released` holds a plan as the first released version wrote it.
+/// `tests/released` contains a plan written by the first release.
 #[test]
 fn released_plans_are_applied() {
     if !is_root("a plan that names root as the owner") {
@@ -140,15 +141,15 @@ fn files_of_others_decide_nothing_by_themselves() {
     }
     let (code, said) = site.shell("cp plan.json own.json; chmod 600 own.json; engine apply --yes own.json");
     assert!(code == 0 && site.path().join("ran").exists(), "{said}");
-    // What nobody named, where anybody may put it.
+    // A playbook is not picked up implicitly from a world-writable directory.
     let (code, said) = site.shell("chmod 1777 .; engine plan -i hosts");
     assert!(code == 1 && said.contains("anybody may write"), "{said}");
     assert_eq!(site.shell("engine plan -i hosts site.yaml").0, 0);
-    // CI systems check repositories out with files and folders open to all: what is there is the user's own.
+    // CI systems make their checkouts world-writable, so files that the user owns are accepted.
     assert_eq!(site.shell("chmod 777 .; engine plan -i hosts").0, 0);
     let (code, said) = site.shell("chown nobody site.yaml; engine plan -i hosts; code=$?; chown 0 site.yaml; exit $code");
     assert!(code == 1 && said.contains("anybody may write"), "{said}");
-    // Reports do not follow a link of theirs, nor does a log.
+    // Reports and logs do not follow another user's symlink.
     for line in ["graph -i hosts site.yaml -o link", "plan -i hosts site.yaml --profile=link", "plan -i hosts site.yaml --out link"] {
         let (code, said) =
             site.shell(&format!("echo mine >victim; ln -sfn victim link; chown -h nobody link; engine {line}; grep -x mine victim"));
@@ -215,7 +216,7 @@ fn a_person_is_asked_wherever_output_goes() {
     let site = Site::new("- hosts: all\n  gather_facts: false\n  tasks: [{command: 'touch {{ playbook_dir }}/ran'}]\n");
     let answered = |answer: &str, line: &str| {
         let _ = std::fs::remove_file(site.path().join("ran"));
-        // `script` gives the line a terminal of its own.
+        // `script` runs the command in its own terminal.
         let (_, said) = site.shell(&format!("(sleep 1; echo {answer}; sleep 4) | script -qec '{line}' /dev/null"));
         (said.contains("Apply these changes? Only `yes`"), site.path().join("ran").exists())
     };
@@ -223,7 +224,7 @@ fn a_person_is_asked_wherever_output_goes() {
         assert_eq!(answered("no", line), (true, false), "{line}");
     }
     assert_eq!(answered("yes", "engine apply -i hosts 2>log"), (true, true));
-    // A script that talks to nobody goes on.
+    // Without a terminal on any stream, the apply proceeds without asking.
     assert_eq!(answered("no", "engine apply -i hosts </dev/null >log 2>&1"), (false, true));
 }
 

@@ -1,4 +1,4 @@
-//! Saved plans: what is applied is what was reviewed, or nothing is.
+//! Saved plans: an apply makes the reviewed changes or none at all.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -56,23 +56,23 @@ impl Site {
         std::fs::read_to_string(self.path().join(name)).unwrap_or_else(|e| e.to_string())
     }
 
-    /// Exit code and what was said, without what differs from run to run.
+    /// Returns the exit code and output, with anything that varies between runs masked.
     fn engine(&self, args: &[&str]) -> String {
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
         command.args(args).current_dir(self.path()).env_clear().env("HOME", "/dev/null").env("PATH", std::env::var_os("PATH").unwrap());
-        // Hosts of the same names are others' too: what these write down must not be seen here.
+        // Other tests use the same host names, so keep their state separate.
         command.env("XDG_STATE_HOME", self.path().join(".state")).env("USER", "me");
         let output = command.output().unwrap();
         let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
         let machine = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
         let said = said.replace(&self.path().display().to_string(), "[site]").replace(&format!("me@{}", machine.trim()), "me@here");
-        let times = timeless(&said);
+        let times = mask_times(&said);
         format!("exit {}\n{times}", output.status.code().unwrap())
     }
 }
 
-/// Times as `T`.
-fn timeless(said: &str) -> String {
+/// Replaces timestamps and durations with `T`.
+fn mask_times(said: &str) -> String {
     let word = |word: &str| {
         let seconds = word.strip_suffix('s').is_some_and(|n| n.contains('.') && n.parse::<f64>().is_ok());
         let stamp = word.len() >= 20 && word.starts_with("20") && word.contains("T") && word.contains("Z");
@@ -124,7 +124,7 @@ fn a_job_that_runs_again_is_told_that_all_is_done() {
     site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
     std::fs::copy(site.path().join("plan.json"), site.path().join("copy.json")).unwrap();
     assert!(site.engine(&["apply", "plan.json"]).starts_with("exit 0"));
-    // The hosts are no longer as the plan saw them: they are as it wanted them.
+    // The hosts no longer match the plan's starting state, because they are in its target state.
     assert_snapshot!(site.engine(&["apply", "copy.json"]), @r"
     exit 0
     Nothing to do: the plan `copy.json` was applied on T by me@here, all of it.
@@ -337,7 +337,7 @@ fn variables_that_are_named_secret_are_shown_nowhere() {
     assert_eq!(site.read("out/b"), "pin=CANARY-4711\n");
 }
 
-/// Tasks of which a plan cannot know what a command prints.
+/// Tasks that depend on command output, which a plan cannot know.
 const LISTED: &str = r#"
 - hosts: all
   gather_facts: false
@@ -364,7 +364,7 @@ fn templates_are_shown_but_for_what_depends_on_the_unknown() {
     assert!(applied.starts_with("exit 0\n"), "{applied}");
     assert_eq!(site.read("out/a.conf"), "name = shop\nserver a\nserver b\nport = 80\nkey = hunter22\nend = b\n");
 
-    // A file that is there is held to the text around the gaps.
+    // For an existing file, the apply must match the text around the unknown values.
     site.write("list.j2", &list.replace("{{ key }}", "x"));
     let planned = site.engine(&["plan", "-i", "hosts", "listed.yaml", "--out", "plan.json"]);
     assert!(planned.contains("Plan: 2 hosts"), "{planned}");
@@ -395,7 +395,7 @@ fn later_tasks_read_a_large_file_that_the_plan_copies_to_this_machine() {
 #[test]
 fn a_search_that_is_tried_again_finds_what_comes_meanwhile() {
     let site = Site::new();
-    // The condition makes the file when it is first evaluated, as something beside the plan might.
+    // The first evaluation of the condition creates the file, as a concurrent process might.
     let tasks = r#"
     - find: {paths: out}
       register: found

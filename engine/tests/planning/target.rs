@@ -1,4 +1,4 @@
-//! `--target`: single hosts, and single resources of them.
+//! `--target`: limiting a run to individual hosts or resources.
 
 use std::process::{Command, Stdio};
 

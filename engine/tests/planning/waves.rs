@@ -1,4 +1,5 @@
-//! `serial` and `max_fail_percentage`: shown in plans as waves, and one budget for hosts that fail and hosts that cannot be reached.
+//! `serial` and `max_fail_percentage`: plans show the waves, and failed and unreachable hosts count
+//! towards the same limit.
 
 use std::process::Command;
 
@@ -40,7 +41,8 @@ fn a_rollout_is_shown_and_ends_where_too_many_are_lost() {
     assert!(engine(0, &["show", "plan.json", "--format", "markdown"]).contains("\n1. web1 (canary)\n2. web2, web&#91;4:6&#93;\n"));
     assert!(engine(0, &["show", "plan.json", "--format", "html"]).contains("<li>web1 (canary)</li><li>web2, web[4:6]</li>"));
 
-    // One of four failed: the next wave goes. With one more that is lost, half of them are.
+    // With one failure in four, the next wave runs. With an unreachable host as well, half of the
+    // wave has failed.
     engine(3, &["apply", "--yes", "-i", "hosts", "--limit", "!web3"]);
     assert!(folder.path().join("out-web9").exists());
     std::fs::remove_file(folder.path().join("out-web9")).unwrap();

@@ -1,4 +1,5 @@
-//! Random nests of blocks with every kind of failure run exactly the tasks that Ansible's rules for blocks select.
+//! Randomly nested blocks with every kind of failure run exactly the tasks that Ansible's block
+//! semantics select.
 
 use super::playbook::Dice;
 use crate::support::project::Project;
@@ -11,7 +12,7 @@ const HOSTS: [&str; 2] = ["a", "b"];
 enum Item {
     /// Appends this number to the host's log.
     Mark(usize),
-    /// Fails on one host, in the way with this index.
+    /// Fails on one host; `kind` selects how.
     Failure { host: &'static str, kind: usize },
     /// The `block`, `rescue` and `always` sections.
     Block([Vec<Item>; 3]),
@@ -72,7 +73,7 @@ fn interpret(items: &[Item], host: &str, log: &mut Vec<String>) -> bool {
 fn no_task_runs_after_a_failure_that_was_not_rescued() {
     for seed in 0..PLAYBOOKS {
         let (mut dice, mut marks) = (Dice(seed), 0);
-        // Each outer block is rescued, so that a host gets to try them all. The last failure is not.
+        // Every outer block but the last is rescued, so that each host reaches all of them.
         let mut outer = |is_rescued: bool| {
             let body = items(&mut dice, &mut marks, 1);
             Item::Block([body, if is_rescued { vec![mark(&mut marks)] } else { Vec::new() }, vec![mark(&mut marks)]])

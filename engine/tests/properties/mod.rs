@@ -1,7 +1,9 @@
-//! What holds for every playbook, tried on random ones: a plan changes nothing and is what happens, a second apply has nothing to do, a
-//! saved plan comes to the same, and so does a run that was killed at any moment and resumed.
+//! Property tests on random playbooks: a plan changes nothing and predicts the apply, and a second
+//! apply has nothing to do. A saved plan gives the same result, as does a run that is killed at any
+//! moment and resumed.
 //!
-//! Each run tries the same playbooks, as many as a short while allows. `ENGINE_SEEDS=N` tries so many new ones, `ENGINE_SEED=N` one again.
+//! By default, the seeds are fixed and the test runs for a limited time. Set `ENGINE_SEEDS=N` to
+//! try N new seeds, or `ENGINE_SEED=N` to rerun one.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -17,11 +19,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-/// How long playbooks are made and tried, unless their number is given.
-const WHILE: Duration = Duration::from_secs(30);
+/// How long to generate and test playbooks if `ENGINE_SEEDS` is not set.
+const TIME_BUDGET: Duration = Duration::from_secs(30);
 const HOSTS: [&str; 2] = ["a", "b"];
 
-/// A folder with a playbook, and one for each of its hosts; it stays where a promise is broken.
+/// A directory with a playbook and a subdirectory for each host. It is kept if the test fails.
 struct Site(tempfile::TempDir);
 
 impl Drop for Site {
@@ -33,7 +35,8 @@ impl Drop for Site {
     }
 }
 
-/// Every path beneath a folder, with kind, mode and content; `times` adds when each was changed last.
+/// Maps every path under `folder` to its type, mode and content, and to its modification time if
+/// `times` is set.
 fn tree(folder: &Path, times: bool) -> BTreeMap<PathBuf, String> {
     let mut found = BTreeMap::new();
     let mut folders = vec![folder.to_path_buf()];
@@ -46,7 +49,7 @@ fn tree(folder: &Path, times: bool) -> BTreeMap<PathBuf, String> {
                 () => std::fs::read_to_string(&path).unwrap(),
             };
             let time = if times { format!(" {}.{}", stat.mtime(), stat.mtime_nsec()) } else { String::new() };
-            // Folders' own names differ from site to site.
+            // The temporary directory's path differs between sites.
             let content = content.replace(&folder.parent().unwrap().display().to_string(), "");
             found.insert(path.strip_prefix(folder).unwrap().to_path_buf(), format!("{:o}{time} {content}", stat.permissions().mode()));
             if stat.is_dir() {
@@ -96,7 +99,8 @@ impl Site {
     }
 }
 
-/// The resources that a plan's text names, with the task of each, and the tasks of which it cannot tell all.
+/// Parses a plan's text into its resources, each with its task, and the tasks whose effects are
+/// uncertain.
 fn resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
     let (mut known, mut open) = (BTreeSet::new(), BTreeSet::new());
     let (mut hosts, mut task) = ("", "");
@@ -107,12 +111,12 @@ fn resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
         if indent == 0 && !line.is_empty() {
             hosts = line;
         }
-        // Texts stand further right.
+        // File content is indented further.
         let signs = if indent == 4 { &["?"][..] } else { &["+", "~", "-", "!", "x"] };
         let Some((sign, rest)) = words.split_once(' ').filter(|(sign, _)| matches!(indent, 2 | 4) && signs.contains(sign)) else {
             continue;
         };
-        // The task stands behind its first change, or below it where there is no room.
+        // The task name follows its first change, or is on the next line if it does not fit.
         let below = lines.peek().and_then(|next| next.trim_start().strip_prefix("# "));
         task = rest.split_once("  # ").map(|(_, task)| task).or(below).unwrap_or(task);
         if sign == "x" {
@@ -122,11 +126,11 @@ fn resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
             open.extend(hosts.split(", ").map(|host| format!("{host}: {task}")));
             continue;
         }
-        // What follows the names may be known only afterwards.
+        // Ignore what follows the names, which may be known only after the apply.
         let (kind, names) = rest.split("  ").next().unwrap_or_default().split_once(' ').unwrap_or_default();
         let names: Vec<&str> = if sign == "!" { vec![names] } else { names.split(", ").collect() };
         for host in hosts.split(", ") {
-            // What several hosts share but for their names stands there once.
+            // An entry that differs only by host name is printed once for all hosts.
             known.extend(
                 names.iter().map(|name| format!("{host}: {task}: {sign} {kind} {}", name.replace("{{ inventory_hostname }}", host))),
             );
@@ -135,12 +139,12 @@ fn resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
     (known, open)
 }
 
-/// The same, but for what happens each time: commands.
-fn lasting(text: &str) -> Vec<String> {
+/// Returns the changed resources in `text`, except commands, which run every time.
+fn changes_except_commands(text: &str) -> Vec<String> {
     resources(text).0.into_iter().filter(|line| !line.contains(": ! ")).map(|line| line.split("  ").collect()).collect()
 }
 
-fn try_out(seed: u64) {
+fn check_seed(seed: u64) {
     let site = Site::new(seed);
     let before = site.out(true);
     let planned = site.engine(0, &["plan", "--out", "plan.json"]);
@@ -150,7 +154,8 @@ fn try_out(seed: u64) {
     let ((known, open), (done, _)) = (resources(&planned), resources(&applied));
     let is_open = |line: &&String| open.iter().any(|task| line.starts_with(task));
     let more: Vec<&String> = done.difference(&known).filter(|line| !is_open(line)).collect();
-    // Of two that want the same of a resource the first does it, even if a plan could not tell whether it runs.
+    // If two tasks make the same change, the first one performs it, even if the plan could not
+    // predict whether it runs.
     let host_and_resource =
         |line: &str| line.split_once(": ").and_then(|(host, rest)| Some((host.to_owned(), rest.split_once(": ")?.1.to_owned())));
     let by_open = |line: &&String| done.iter().filter(is_open).any(|other| host_and_resource(other) == host_and_resource(line));
@@ -159,7 +164,7 @@ fn try_out(seed: u64) {
     assert!(more.is_empty() && fewer.is_empty(), "not planned: {more:#?}\nnot done: {fewer:#?}");
     let end = site.out(false);
     let again = site.engine(0, &["apply", "--yes", "--diff"]);
-    assert_eq!(lasting(&again), Vec::<String>::new(), "a second apply changed something:\n{again}");
+    assert_eq!(changes_except_commands(&again), Vec::<String>::new(), "a second apply changed something:\n{again}");
 
     let reviewed = Site::new(seed);
     reviewed.engine(0, &["plan", "--out", "plan.json"]);
@@ -177,17 +182,18 @@ fn try_out(seed: u64) {
         let said = String::from_utf8_lossy(&resumed.stderr).into_owned();
         match resumed.status.code() {
             Some(0) => {}
-            // It had not begun, or it was done.
+            // The run was killed before it started or after it finished.
             _ if said.contains("broke off on these hosts") && killed.out(false) == end => {}
             _ if said.contains("broke off on these hosts") => drop(killed.engine(0, &["apply", "--yes"])),
             _ => panic!("not resumed: {said}"),
         }
     }
-    same_but_for_one(&killed.out(false), &end);
+    assert_same_after_resume(&killed.out(false), &end);
 }
 
-/// What ran on a host when its run was killed is done once more; all else is as if nothing had happened.
-fn same_but_for_one(found: &BTreeMap<PathBuf, String>, expected: &BTreeMap<PathBuf, String>) {
+/// Asserts that the results are equal, except that each host may repeat the command that was
+/// running when the run was killed.
+fn assert_same_after_resume(found: &BTreeMap<PathBuf, String>, expected: &BTreeMap<PathBuf, String>) {
     let log = |path: &Path| path.components().next().is_some_and(|first| first.as_os_str().to_string_lossy().ends_with(".log"));
     let part = |all: &BTreeMap<PathBuf, String>, logs: bool| -> BTreeMap<PathBuf, String> {
         all.iter().filter(|(path, _)| log(path) == logs).map(|(path, text)| (path.clone(), text.clone())).collect()
@@ -208,14 +214,14 @@ fn same_but_for_one(found: &BTreeMap<PathBuf, String>, expected: &BTreeMap<PathB
 fn random_playbooks_keep_all_promises() {
     let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
     if let Some(seed) = number("ENGINE_SEED") {
-        return try_out(seed);
+        return check_seed(seed);
     }
     let (began, most) = (Instant::now(), number("ENGINE_SEEDS"));
     let first = most.map_or(0, |_| std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() * 1000);
     let mut tried = 0;
-    while most.map_or(began.elapsed() < WHILE, |most| tried < most) {
+    while most.map_or(began.elapsed() < TIME_BUDGET, |most| tried < most) {
         let seed = first + tried;
-        if let Err(why) = std::panic::catch_unwind(|| try_out(seed)) {
+        if let Err(why) = std::panic::catch_unwind(|| check_seed(seed)) {
             eprintln!("again with ENGINE_SEED={seed}");
             std::panic::resume_unwind(why);
         }

@@ -1,8 +1,9 @@
-//! Random playbooks: tasks of many modules in a folder, which use one another's files and results.
+//! Generates random playbooks whose tasks work in one directory, with many modules, and use each
+//! other's files and results.
 
 use serde_json::{Value, json};
 
-/// Random numbers that a seed gives again (splitmix64).
+/// A seeded random number generator (splitmix64).
 pub(crate) struct Dice(pub(crate) u64);
 
 impl Dice {
@@ -25,33 +26,34 @@ impl Dice {
 
 const WORDS: [&str; 8] = ["alpha", "beta", "gamma", "delta", "one", "two", "Grüße", "x = 1"];
 
-/// What a playbook needs beside it, and what its hosts have before: names with texts.
+/// A generated playbook, its supporting files and the hosts' initial files. Files are pairs of name
+/// and content.
 pub(crate) struct Made {
     pub(crate) site: Value,
     pub(crate) beside: Vec<(String, String)>,
     pub(crate) before: Vec<(String, String)>,
 }
 
-struct Maker {
+struct Generator {
     dice: Dice,
     number: usize,
     folders: Vec<String>,
-    /// Files that stay as the task left them that made them.
+    /// Files that no task modifies after they are created.
     whole: Vec<String>,
     /// Files that tasks edit.
     edited: Vec<String>,
-    /// Results that are there whatever happens, with an expression that gives a text.
+    /// Expressions that produce a string and are always defined.
     texts: Vec<String>,
-    /// Conditions that may hold or not.
+    /// Conditions that may be true or false.
     conditions: Vec<String>,
     beside: Vec<(String, String)>,
     handlers: Vec<Value>,
 }
 
-/// A playbook of about so many tasks.
+/// Generates a playbook with about `tasks` tasks.
 pub(crate) fn make(seed: u64, tasks: usize) -> Made {
     let texts = ["'plain'", "inventory_hostname", "greeting"].map(str::to_owned).to_vec();
-    let mut maker = Maker {
+    let mut maker = Generator {
         dice: Dice(seed),
         number: 0,
         folders: vec!["{{ root }}".into()],
@@ -76,7 +78,7 @@ pub(crate) fn make(seed: u64, tasks: usize) -> Made {
     Made { site: json!([play]), beside: maker.beside, before }
 }
 
-impl Maker {
+impl Generator {
     fn name(&mut self, stem: &str) -> String {
         self.number += 1;
         format!("{stem}{}", self.number)
@@ -97,16 +99,16 @@ impl Maker {
         text
     }
 
-    /// One task or block, with what may stand around any.
+    /// Generates a task or block, with random keywords such as `loop`, `when` and `notify`.
     fn any(&mut self, depth: usize) -> Value {
         let kinds = if depth < 2 { 25 } else { 22 };
         let kind = self.dice.below(kinds);
         if kind >= 22 {
-            return self.around(kind, depth);
+            return self.block_or_include(kind, depth);
         }
         let (held, looped) = (self.dice.chance(20), kind < 2 && self.dice.chance(25));
         let registers = self.texts.len();
-        let mut task = self.plain(kind);
+        let mut task = self.module_task(kind);
         let name = self.name("Task ");
         task["name"] = name.into();
         if looped {
@@ -115,7 +117,7 @@ impl Maker {
         } else {
             task = serde_json::from_str(&task.to_string().replace("{{ each }}", "")).unwrap();
         }
-        // What later tasks rely on is there whatever the condition says.
+        // Do not make a task conditional if later tasks depend on it.
         if held && self.texts.len() == registers && kind < 12 && kind != 2 {
             task["when"] = self.dice.one(&self.conditions).into();
         }
@@ -135,7 +137,7 @@ impl Maker {
         task
     }
 
-    fn plain(&mut self, kind: usize) -> Value {
+    fn module_task(&mut self, kind: usize) -> Value {
         let mode = self.dice.one(&["0644", "0600", "0755", "u=rw,go=r"]);
         match kind {
             0 => {
@@ -193,7 +195,7 @@ impl Maker {
             14 => {
                 let path = self.path("made");
                 self.whole.push(path.clone());
-                // All at once: a file half made counts as made.
+                // Create the file atomically, because a partial file would satisfy `creates`.
                 json!({"shell": format!("echo made > {path}.new && mv {path}.new {path}"), "args": {"creates": path}})
             }
             15 => {
@@ -234,14 +236,15 @@ impl Maker {
         }
     }
 
-    /// Blocks and includes.
-    fn around(&mut self, kind: usize, depth: usize) -> Value {
+    /// Generates a block or an include.
+    fn block_or_include(&mut self, kind: usize, depth: usize) -> Value {
         let inner: Vec<Value> = (0..=self.dice.below(3)).map(|_| self.any(depth + 1)).collect();
         match kind {
             22 => {
                 let (log, kind) = (self.name("f"), self.dice.one(&[0, 15, 18]));
-                // What happens only where something fails is in no plan: no file of others is touched.
-                let rest = self.plain(kind).to_string().replace("{{ each }}", "");
+                // Tasks that run only after a failure are not planned, so they must not touch other
+                // tasks' files.
+                let rest = self.module_task(kind).to_string().replace("{{ each }}", "");
                 let fails = json!({"name": "Fail", "shell": format!("echo {log} >> {{{{ root }}}}.log/{log}; exit 3")});
                 let (block, always) = ([inner, vec![fails]].concat(), self.any(3));
                 let mut rest: Value = serde_json::from_str(&rest).unwrap();

@@ -1,8 +1,10 @@
-//! Somebody alters the host between a plan and its apply, or during the apply. The apply still makes no change that was not reviewed.
+//! Even if the host is altered between plan and apply, or during the apply, no unreviewed change is
+//! made.
 //!
-//! The oracle is an undisturbed apply of the same playbook. A script runs before each task: it copies the host's directory, may alter the
-//! original, and copies it again. Comparing consecutive copies shows what each task did, and each transition of a file's type, mode or
-//! content must also occur in the same task of the undisturbed run.
+//! The oracle is an undisturbed apply of the same playbook. A script runs before each task: it
+//! copies the host's directory, may alter the original, and copies it again. Comparing consecutive
+//! copies shows what each task did, and each transition of a file's type, mode or content must also
+//! occur in the same task of the undisturbed run.
 
 use super::playbook::Dice;
 use crate::support::project::Project;
@@ -17,7 +19,8 @@ const FILES: usize = 4;
 
 const HOOK: &str = r#"cp -a host "copy-$1-a"; [ ! -e "tamper-$1" ] || (cd host && sh "../tamper-$1"); cp -a host "copy-$1-b""#;
 
-/// A script, so that the plan does not see that it writes to the directory and leaves nothing open.
+/// A separate script, so that the plan cannot see the write to the directory and marks nothing as
+/// unknown.
 const MARK: &str = r#"echo ran > "host/ran-$1""#;
 
 /// The task, the file, the attribute, and its values before and after.

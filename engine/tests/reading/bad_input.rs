@@ -1,4 +1,4 @@
-//! Bad input: for every kind of mistake what the program says, word for word, and its exit code.
+//! Bad input: the exact error message and exit code for every kind of mistake.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -9,7 +9,8 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// A folder with an inventory of one local host, `web1`, and what a case adds.
+/// A temporary directory with an inventory of one local host, `web1`, plus any files that a test
+/// adds.
 struct Folder(tempfile::TempDir);
 
 impl Folder {
@@ -32,11 +33,11 @@ impl Folder {
         path
     }
 
-    /// Runs a program of the folder's; the answer is its exit code, standard output and standard error.
+    /// Runs a program in the directory and returns its exit code, stdout and stderr.
     fn run(&self, program: &mut Command) -> String {
         program.current_dir(self.0.path()).env_clear().stdin(Stdio::null());
         program.env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", "/dev/null").env("LANG", "C.UTF-8");
-        // Beside the folder, where no hint finds it.
+        // Keep state outside the directory, so that it does not show up in hints.
         let state = self.0.path().with_extension("state");
         program.env("XDG_CACHE_HOME", self.0.path().join(".cache")).env("XDG_STATE_HOME", &state);
         let output = program.output().unwrap();
@@ -65,7 +66,7 @@ impl Folder {
     }
 }
 
-/// What the program says in the cases of one test, each under its name.
+/// The output of all cases in one test, each under its name.
 #[derive(Default)]
 struct Page(String);
 
@@ -75,12 +76,12 @@ impl Page {
     }
 }
 
-/// What `plan` says of a playbook.
+/// Returns the output of `plan` for a playbook.
 fn plan(playbook: &str) -> String {
     Folder::with("site.yaml", playbook).plan()
 }
 
-/// What `plan` says of a play with these tasks on `web1`.
+/// Returns the output of `plan` for a play with these tasks on `web1`.
 fn tasks(tasks: &str) -> String {
     plan(&play(tasks))
 }
@@ -211,7 +212,7 @@ fn templates() {
         ("deep", &format!("- debug:\n    msg: \"{{{{ 1{} }}}}\"", " + 1".repeat(5000))),
     ] {
         let said = tasks(text);
-        // The long line is cut in the message; where exactly is not what this is about.
+        // The message truncates the long line; the exact position does not matter here.
         page.add(&format!("template_{name}"), said.replace(&" + 1".repeat(20), " …"));
     }
     let folder = Folder::with("site.yaml", play("- template: {src: a.j2, dest: /tmp/a}"));
@@ -420,8 +421,8 @@ fn failing_tasks() {
     assert_snapshot!(page.0);
 }
 
-/// As an ordinary user is: without a superuser's right to pass over modes.
-fn plain(folder: &Folder, args: &[&str]) -> String {
+/// Runs `engine` without root's capability to bypass file permissions.
+fn run_unprivileged(folder: &Folder, args: &[&str]) -> String {
     let drop = ["--bounding-set=-all", "--inh-caps=-all", "--", env!("CARGO_BIN_EXE_engine")];
     match rustix::process::geteuid().is_root() {
         true => folder.run(Command::new("setpriv").args(drop).args(args)),
@@ -436,10 +437,10 @@ fn no_permission() {
     let mode = |path: &Path, mode| std::fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(mode)).unwrap();
     let closed = folder.file("closed/b", "").parent().unwrap().to_owned();
     mode(&closed, 0o555);
-    page.add("no_permission_to_write", plain(&folder, &["apply", "--yes", "-i", "hosts", "site.yaml"]));
+    page.add("no_permission_to_write", run_unprivileged(&folder, &["apply", "--yes", "-i", "hosts", "site.yaml"]));
     mode(&closed, 0o755);
     mode(&folder.0.path().join("site.yaml"), 0);
-    page.add("no_permission_to_read", plain(&folder, &["plan", "-i", "hosts", "site.yaml"]));
+    page.add("no_permission_to_read", run_unprivileged(&folder, &["plan", "-i", "hosts", "site.yaml"]));
     assert_snapshot!(page.0);
 }
 

@@ -1,4 +1,5 @@
-//! `engine check`: every mistake of playbooks and roles at once, each with its place; and nothing about what is right.
+//! `engine check` reports every mistake in playbooks and roles at once, with its location, and has
+//! no false positives.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

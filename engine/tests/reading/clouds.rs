@@ -1,11 +1,12 @@
-//! Inventories of clouds: each is a service of our own on this machine, made from the documented answers. With the original plugins, the
-//! same answers came to the same hosts.
+//! Cloud inventory plugins, against local mock APIs built from the documented responses. The
+//! original plugins produce the same hosts from these responses.
 
 use serde_json::{Value, json};
 use services::test_support::{serve, serve_with_headers};
 use std::process::Command;
 
-/// What the program says of an inventory file, with these variables alone in its environment: hosts with variables, groups, and errors.
+/// Lists an inventory file with only `variables` in the environment. Returns the JSON inventory and
+/// stderr.
 pub(crate) fn inventory(name: &str, text: &str, variables: &[(&str, &str)]) -> (Value, String) {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join(name), text).unwrap();
@@ -177,7 +178,7 @@ fn guests_of_proxmox() {
             "/api2/json/nodes/n1/qemu/100/status/current" => json!({"qmpstatus": "paused"}),
             "/api2/json/pools" => json!([{"poolid": "My Pool"}]),
             "/api2/json/pools/My%20Pool" => json!({"members": [{"vmid": 100}, {"storage": "local"}]}),
-            // A guest without a running agent answers so, and asking again does not start it.
+            // This is the response for a guest whose agent is not running; retrying would not help.
             _ => return (500, json!({"data": null}).to_string()),
         };
         (200, json!({"data": data}).to_string())
@@ -238,7 +239,7 @@ fn instances_of_vultr_and_linode() {
     assert_eq!(found.pointer("/_meta/hostvars").and_then(Value::as_object).map(serde_json::Map::len), Some(1));
 }
 
-/// The secret becomes a part of a name, since nothing else shows it.
+/// The secret is used in a variable name, because it is not visible anywhere else.
 #[test]
 fn secrets_of_google() {
     let (url, asked) = serve(|target, _| match target {

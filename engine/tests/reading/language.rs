@@ -1,9 +1,16 @@
-//! The language: playbooks of `tests/reading/language/*.case` give, host by host, what ansible-core 2.21 was seen to give.
+//! The playbook language: each `tests/reading/language/*.case` must give the per-host results
+//! recorded with ansible-core 2.21.
 //!
-//! A case is a file of sections `-- NAME --`: the files of a folder, of which `site.yml` is run; `hosts` is its inventory
-//! (unless given: `a` and `b` in `g1`, `c` in `g2`, all local), `args` are more arguments of the command, `expect` holds lines
-//! `HOST|STATUS|TASK`, each followed by what `debug` says as `HOST|>|LINE`, and `exit CODE` at last. Each is run once more as if its hosts
-//! were far away, where tasks begin ahead of each other; but for those with a section `here`, whose hosts write what the playbook reads.
+//! A case file consists of `-- NAME --` sections. Most are project files, of which `site.yml` is
+//! run. These are special:
+//!
+//! - `hosts`: the inventory. The default has `a` and `b` in `g1` and `c` in `g2`, all local.
+//! - `args`: extra command-line arguments.
+//! - `expect`: `HOST|STATUS|TASK` lines, each followed by any `debug` output as `HOST|>|LINE`, and
+//!   finally `exit CODE`.
+//! - `here`: marks a case whose hosts write files that the playbook reads.
+//!
+//! Cases without `here` run a second time as if their hosts were remote, which pipelines the tasks.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -17,8 +24,8 @@ use std::time::{Duration, Instant};
 
 const INVENTORY: &str = "[g1]\na\nb\n[g2]\nc\n[all:vars]\nansible_connection=local\n";
 
-/// How long a case may take.
-const LIMIT: Duration = Duration::from_secs(60);
+/// The time limit for one case.
+const CASE_TIMEOUT: Duration = Duration::from_secs(60);
 
 fn sections(text: &str) -> BTreeMap<String, String> {
     let mut sections = BTreeMap::new();
@@ -37,7 +44,7 @@ fn sections(text: &str) -> BTreeMap<String, String> {
     sections
 }
 
-fn lay_out(dir: &Path, files: &BTreeMap<String, String>) {
+fn write_files(dir: &Path, files: &BTreeMap<String, String>) {
     use std::os::unix::fs::PermissionsExt;
     std::fs::write(dir.join("hosts"), INVENTORY).unwrap();
     for (name, text) in files.iter().filter(|(name, _)| !["expect", "args", "here"].contains(&name.as_str())) {
@@ -50,7 +57,8 @@ fn lay_out(dir: &Path, files: &BTreeMap<String, String>) {
     }
 }
 
-/// What the program says on standard error, and its exit code; `far`: as if hosts were other machines.
+/// Runs `engine` and returns its stderr and exit code. If `far` is set, hosts are treated as
+/// remote.
 fn run(dir: &Path, args: &[&str], far: bool) -> (String, Option<i32>) {
     let said = std::fs::File::create(dir.join("said")).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
@@ -61,7 +69,7 @@ fn run(dir: &Path, args: &[&str], far: bool) -> (String, Option<i32>) {
     let mut child = command.spawn().unwrap();
     let started = Instant::now();
     while child.try_wait().unwrap().is_none() {
-        if started.elapsed() > LIMIT {
+        if started.elapsed() > CASE_TIMEOUT {
             child.kill().unwrap();
             break;
         }
@@ -71,15 +79,15 @@ fn run(dir: &Path, args: &[&str], far: bool) -> (String, Option<i32>) {
     (std::fs::read_to_string(dir.join("said")).unwrap(), code)
 }
 
-/// The start of a line about a task: its status, host, and the rest.
-fn heading(line: &str) -> Option<(&str, &str, &str)> {
+/// Splits a task's result line into status, host and remainder.
+fn parse_result_line(line: &str) -> Option<(&str, &str, &str)> {
     let known = ["ok", "changed", "skipped", "failed", "ignored", "rescued", "unreachable", "unknown", "item", "again"];
     let (status, rest) = line.trim_start().split_once("  ")?;
     let (host, rest) = rest.split_once("  ")?;
     (known.contains(&status) && line.find(status) == Some(11 - status.len())).then_some((status, host, rest))
 }
 
-/// Whether a task is an include or `meta`, which Ansible tells of otherwise.
+/// Whether a task is an include or `meta`, which Ansible reports differently.
 fn is_silent(task: &str) -> bool {
     let bare = task.rsplit(" : ").next().unwrap_or(task);
     let silent = ["inc", "ansible.builtin.inc", "meta"];
@@ -87,7 +95,7 @@ fn is_silent(task: &str) -> bool {
     includes_role || silent.iter().any(|start| bare.starts_with(start)) && !bare.starts_with("include_vars")
 }
 
-/// Lines as in `expect`, host by host.
+/// Converts the output into the format of `expect`, grouped by host.
 fn observed(said: &str, code: Option<i32>) -> String {
     let mut hosts: BTreeMap<String, Vec<String>> = BTreeMap::new();
     let (mut host, mut speaks) = (None, false);
@@ -98,7 +106,7 @@ fn observed(said: &str, code: Option<i32>) -> String {
         if !line.starts_with(' ') {
             speaks = false;
         }
-        if let Some((status, name, rest)) = heading(line) {
+        if let Some((status, name, rest)) = parse_result_line(line) {
             speaks = matches!(status, "ok" | "changed" | "item");
             host = Some(name.to_string());
             if matches!(status, "item" | "again") {
@@ -125,9 +133,9 @@ fn observed(said: &str, code: Option<i32>) -> String {
     out
 }
 
-fn problem(name: &str, files: &BTreeMap<String, String>, far: bool) -> Option<String> {
+fn check_case(name: &str, files: &BTreeMap<String, String>, far: bool) -> Option<String> {
     let dir = tempfile::tempdir().unwrap();
-    lay_out(dir.path(), files);
+    write_files(dir.path(), files);
     let more: Vec<&str> = files.get("args").map(|a| a.split_whitespace().collect()).unwrap_or_default();
     let (said, code) = run(dir.path(), &[&["apply", "-y", "-v"][..], &more].concat(), far);
     let (seen, expected) = (observed(&said, code), &files["expect"]);
@@ -141,7 +149,7 @@ fn problem(name: &str, files: &BTreeMap<String, String>, far: bool) -> Option<St
     Some(format!("== {name}\n{}\n-- said\n{tail}\n", diff.unified_diff().context_radius(2)))
 }
 
-/// The files of `tests/reading/language` with this ending.
+/// Lists the files in `tests/reading/language` with this extension.
 fn files(ending: &str) -> Vec<PathBuf> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/reading/language");
     let mut paths: Vec<PathBuf> = std::fs::read_dir(dir).unwrap().map(|e| e.unwrap().path()).collect();
@@ -150,8 +158,8 @@ fn files(ending: &str) -> Vec<PathBuf> {
     paths
 }
 
-/// What a command says on standard output, with the folder's name left out.
-fn told(dir: &Path) -> String {
+/// Returns the last command's stdout, with the directory's path masked.
+fn read_stdout(dir: &Path) -> String {
     let whole = dir.canonicalize().unwrap();
     owned_by("root", &std::fs::read_to_string(dir.join("told")).unwrap()).replace(&whole.display().to_string(), "DIR")
 }
@@ -171,7 +179,7 @@ fn playbooks_give_what_ansible_gives() {
         }
     }
     assert!(!ways.is_empty(), "no case has this name");
-    // Cases wait more than they work.
+    // Run cases in parallel, because they spend most of their time waiting.
     let ways = Mutex::new(ways);
     let next = || ways.lock().unwrap().pop();
     let problems = Mutex::new(Vec::new());
@@ -179,7 +187,7 @@ fn playbooks_give_what_ansible_gives() {
         for _ in 0..4 {
             threads.spawn(|| {
                 while let Some((name, files, far)) = next() {
-                    let found = problem(&name, &files, far);
+                    let found = check_case(&name, &files, far);
                     problems.lock().unwrap().extend(found);
                 }
             });
@@ -189,17 +197,17 @@ fn playbooks_give_what_ansible_gives() {
     assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
-/// A plan of what it cannot know goes on to the end, and says of each task what it waits for.
+/// A plan with unknown values runs to the end and shows what each task depends on.
 #[test]
 fn plans_do_not_fail_for_what_they_cannot_know() {
     for path in files("plan") {
         let sections = sections(&std::fs::read_to_string(&path).unwrap());
         let Some(expected) = sections.get("expect") else { continue };
         let dir = tempfile::tempdir().unwrap();
-        lay_out(dir.path(), &sections);
+        write_files(dir.path(), &sections);
         let (said, code) = run(dir.path(), &["plan"], false);
-        let seen = format!("{}exit {}\n", told(dir.path()), code.unwrap());
-        // As for other snapshots.
+        let seen = format!("{}exit {}\n", read_stdout(dir.path()), code.unwrap());
+        // Update the expected output in the same way as other snapshots.
         if std::env::var("INSTA_UPDATE").is_ok_and(|update| update == "always") {
             let text = std::fs::read_to_string(&path).unwrap();
             let (given, _) = text.split_once("-- expect --\n").unwrap();
@@ -211,24 +219,24 @@ fn plans_do_not_fail_for_what_they_cannot_know() {
     }
 }
 
-/// What the plan of a folder of files shows is what `apply --diff` shows, and after it there is nothing to do.
+/// A plan of file changes shows the same diff as `apply --diff`.
 #[test]
 fn plans_show_what_apply_does() {
     let text = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/reading/language/changes.plan")).unwrap();
     let dir = tempfile::tempdir().unwrap();
-    lay_out(dir.path(), &sections(&text));
+    write_files(dir.path(), &sections(&text));
     let (said, code) = run(dir.path(), &["plan", "--detailed-exitcode"], false);
     assert_eq!(code, Some(2), "{said}");
-    let planned = told(dir.path());
+    let planned = read_stdout(dir.path());
     let (planned, _) = planned.rsplit_once("\nPlan: ").unwrap();
     let (said, code) = run(dir.path(), &["apply", "-y", "--diff"], false);
     assert_eq!(code, Some(0), "{said}");
-    let applied = told(dir.path());
+    let applied = read_stdout(dir.path());
     assert_eq!(planned.trim_end(), applied.trim_end());
     assert!(planned.contains("handler-a") && planned.contains("rescued-b") && planned.contains("q-b"), "{planned}");
 }
 
-/// Hidden results, secret variables and what is made of them are shown nowhere.
+/// `no_log` results, secret variables and values derived from them are never shown.
 #[test]
 fn secrets_are_shown_nowhere() {
     let site = "- hosts: a
@@ -258,17 +266,17 @@ fn secrets_are_shown_nowhere() {
       no_log: true
 ";
     let dir = tempfile::tempdir().unwrap();
-    lay_out(dir.path(), &BTreeMap::from([("site.yml".to_string(), site.to_string())]));
+    write_files(dir.path(), &BTreeMap::from([("site.yml".to_string(), site.to_string())]));
     for args in [&["plan", "-vv"][..], &["apply", "-y", "-vvv", "--diff"]] {
         let (said, code) = run(dir.path(), args, false);
-        let shown = format!("{said}{}", told(dir.path()));
+        let shown = format!("{said}{}", read_stdout(dir.path()));
         assert!(!shown.to_lowercase().contains("hush-hush"), "{args:?} shows it:\n{shown}");
         assert_eq!(code, Some(3), "{shown}");
     }
     assert!(std::fs::read_to_string(dir.path().join("f")).unwrap().contains("b hush-hush"));
 }
 
-/// What scripts of the inventory and hosts say is data, whatever it looks like.
+/// Output from inventory scripts and hosts is data and is never evaluated as a template.
 #[test]
 fn data_is_never_code() {
     let script = "#!/bin/sh
@@ -289,7 +297,7 @@ echo '{\"all\": {\"hosts\": [\"a\"]}, \"_meta\": {\"hostvars\": {\"a\": {\"ansib
 ";
     let files = [("hosts", script), ("site.yml", site), ("evil", "{{ lookup('pipe', 'touch pwned') }}\n")];
     let dir = tempfile::tempdir().unwrap();
-    lay_out(dir.path(), &files.map(|(n, t)| (n.to_string(), t.to_string())).into());
+    write_files(dir.path(), &files.map(|(n, t)| (n.to_string(), t.to_string())).into());
     let site = site.replace("cat evil", &format!("cat {}/evil", dir.path().display()));
     std::fs::write(dir.path().join("site.yml"), site).unwrap();
     let (said, code) = run(dir.path(), &["apply", "-y", "-vv"], false);

@@ -1,11 +1,12 @@
-//! What would take all memory or never end is refused, with the task or file that asks for it: each runs with 2 GiB.
+//! Input that would exhaust memory or never finish is rejected, with the responsible task or file
+//! named. Runs are limited to 2 GiB.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::path::Path;
 use std::process::Command;
 
-/// Runs the program with 2 GiB of memory; what it says and its exit code.
+/// Runs `engine` with a 2 GiB memory limit and returns its output and exit code.
 fn run(dir: &Path, args: &[&str]) -> (String, Option<i32>) {
     let mut command = Command::new("sh");
     command.args(["-c", "ulimit -c 0; ulimit -v 2097152; exec \"$@\" 2>&1", "sh", env!("CARGO_BIN_EXE_engine")]).args(args);

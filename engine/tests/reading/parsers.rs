@@ -1,6 +1,7 @@
-//! Everything that reads what users type gets random changes of it: nothing panics, nothing hangs, nothing eats memory.
+//! Fuzzes every parser of user input: none may panic, hang or exhaust memory.
 //!
-//! A run tries the same inputs each time. `ENGINE_FUZZ_SECONDS=1800` goes on with new ones for as long; what fails is printed.
+//! By default, the inputs are the same on every run. Set `ENGINE_FUZZ_SECONDS=1800` to continue
+//! with new inputs for that long. A failing input is printed.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -13,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Random numbers that a seed gives again (splitmix64).
+/// A seeded random number generator (splitmix64).
 struct Dice(u64);
 
 impl Dice {
@@ -26,7 +27,7 @@ impl Dice {
     }
 }
 
-/// What means something to one of the parsers.
+/// Fragments with special meaning to at least one parser.
 const PIECES: [&str; 72] = [
     "\n",
     "\r",
@@ -102,8 +103,8 @@ const PIECES: [&str; 72] = [
     "$ANSIBLE_VAULT;1.1;AES256\n",
 ];
 
-/// A text with some pieces put in, taken out, doubled or exchanged.
-fn changed(dice: &mut Dice, text: &str) -> String {
+/// Randomly inserts, deletes and duplicates parts of `text`.
+fn mutate(dice: &mut Dice, text: &str) -> String {
     let mut chars: Vec<char> = text.chars().collect();
     for _ in 0..=dice.below(6) {
         let (at, other) = (dice.below(chars.len() + 1), dice.below(chars.len() + 1));
@@ -117,7 +118,7 @@ fn changed(dice: &mut Dice, text: &str) -> String {
     chars.into_iter().collect()
 }
 
-/// A few variables.
+/// A scope with a few variables.
 struct Names;
 
 impl Scope for Names {
@@ -137,7 +138,7 @@ impl Scope for Names {
     }
 }
 
-/// A parser, and texts that it reads.
+/// A parser's name, its entry point and its seed inputs.
 type Target = (&'static str, fn(&str, &Path), &'static [&'static str]);
 
 const TARGETS: [Target; 7] = [
@@ -153,7 +154,8 @@ const TARGETS: [Target; 7] = [
     (
         "an inventory",
         |text, folder| {
-            // One of the names is taken for what it says, the other by what stands in it.
+            // A file extension selects the format; without one, the format is detected from the
+            // content.
             for name in ["hosts.ini", "hosts.yaml", "hosts"] {
                 let file = folder.join(name);
                 std::fs::write(&file, text).unwrap();
@@ -217,22 +219,22 @@ const TARGETS: [Target; 7] = [
     ),
 ];
 
-/// How long this thread has worked: what others do on the machine does not count.
-fn worked() -> Duration {
+/// Returns this thread's CPU time, which other load on the machine does not affect.
+fn thread_cpu_time() -> Duration {
     let time = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
     Duration::new(time.tv_sec.unsigned_abs(), time.tv_nsec as u32)
 }
 
-/// One input; a parser that panics or takes longer than twenty seconds fails the test with it.
-fn try_out(target: &Target, seed: u64, folder: &Path) {
+/// Tests one input, and fails if the parser panics or uses more than twenty seconds.
+fn fuzz_once(target: &Target, seed: u64, folder: &Path) {
     let (name, parse, texts) = target;
     let mut dice = Dice(seed);
     let text = texts[dice.below(texts.len())];
-    let text = changed(&mut dice, text);
-    let began = worked();
+    let text = mutate(&mut dice, text);
+    let began = thread_cpu_time();
     let result = catch_unwind(AssertUnwindSafe(|| parse(&text, folder)));
     assert!(result.is_ok(), "{name}, seed {seed}: panicked at {text:?}");
-    let took = worked() - began;
+    let took = thread_cpu_time() - began;
     assert!(took < Duration::from_secs(20), "{name}, seed {seed}: took {took:?} for {text:?}");
 }
 
@@ -243,7 +245,7 @@ fn parsers_survive_what_people_type() {
     let started = Instant::now();
     let mut seed = 0;
     while seed < 400 || seconds.is_some_and(|s| started.elapsed() < s) {
-        TARGETS.iter().for_each(|target| try_out(target, seed, folder.path()));
+        TARGETS.iter().for_each(|target| fuzz_once(target, seed, folder.path()));
         seed += 1;
     }
     println!("{seed} inputs for each of {} parsers", TARGETS.len());

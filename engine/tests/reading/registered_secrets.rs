@@ -1,4 +1,4 @@
-//! The secrets of ansible-core 2.22: `no_log` in argument specs, and `module_utils.secrets`.
+//! Secret handling from ansible-core 2.22: `no_log` in argument specs, and `module_utils.secrets`.
 
 use crate::support::project::Project;
 

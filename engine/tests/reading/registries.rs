@@ -1,5 +1,5 @@
-//! Inventories of what knows machines besides clouds: NetBox, Consul, Kubernetes, libvirt, ssh, the state of Terraform. Services are our own
-//! on this machine, made from the documented answers.
+//! Inventory plugins such as NetBox, Consul, OpenStack, SSH config and Terraform state. The
+//! services are local mocks built from the documented responses.
 
 use crate::clouds::{host, inventory};
 use serde_json::json;

@@ -1,4 +1,4 @@
-//! Settings of Ansible's configuration that change what a playbook does.
+//! Ansible configuration settings that change a playbook's behaviour.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -29,7 +29,7 @@ fn site() -> tempfile::TempDir {
     folder
 }
 
-/// What it says, and its exit code.
+/// Runs an apply and returns its output and exit code.
 fn apply(folder: &Path, args: &[&str], settings: &[(&str, &str)]) -> (String, Option<i32>) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
     command.args(["apply", "--yes", "-vv", "-i", "hosts", "site.yaml"]).args(args).current_dir(folder).env_clear();
@@ -100,8 +100,9 @@ fn an_installed_ansible_runs_inventory_plugins() {
     use std::os::unix::fs::PermissionsExt;
     let folder = site();
     let path = |name: &str| folder.path().join(name);
-    // What stands for the Python of an ansible-core: it says where that is, and what its inventory program prints, which is started by a
-    // line that leaves the current folder out of where modules are looked for.
+    // A fake of ansible-core's Python interpreter, which prints either the package's location or an
+    // inventory. The inventory is started with a `-c` script that removes the current directory
+    // from the module search path.
     std::fs::create_dir_all(path("ansible/module_utils")).unwrap();
     let inventory = r#"{"web": {"hosts": ["w1"]}, "_meta": {"hostvars": {"w1": {"ansible_connection": "local"}}}}"#;
     let python = format!(
@@ -130,7 +131,7 @@ fn patterns_without_hosts_are_judged_as_the_configuration_says() {
     assert!(code == Some(0) && !said.contains("nobody"), "{said}");
     let (said, code) = with("error");
     assert!(code == Some(1) && said.contains("error: no host or group matches `nobody`") && !said.contains("c4nary"), "{said}");
-    // A play before it may make the group.
+    // An earlier play may create the group.
     let playbook = "- hosts: all\n  gather_facts: false\n  tasks: [{group_by: {key: made}}]\n\
                     - hosts: made\n  gather_facts: false\n  tasks: [{debug: {msg: it is there}}]\n";
     std::fs::write(folder.path().join("made.yaml"), playbook).unwrap();

@@ -1,4 +1,5 @@
-//! What hosts, servers and other users say decides nothing that is the user's to decide, and secrets are shown nowhere.
+//! Trust boundaries: data from hosts, servers and other users cannot override the user's decisions,
+//! and secrets are never shown.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -6,11 +7,11 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-/// A project of its own, with `web` and `db` as names of this machine.
+/// A temporary project in which `web` and `db` are both the local machine.
 struct Project(tempfile::TempDir);
 
-/// What a run said, and its exit code.
-struct Said(String, Option<i32>);
+/// A run's output and exit code.
+struct RunOutput(String, Option<i32>);
 
 impl Project {
     fn new(files: &[(&str, &str)]) -> Project {
@@ -36,8 +37,8 @@ impl Project {
         std::fs::read_to_string(self.path(name)).unwrap()
     }
 
-    /// Runs it as `program`, in the project's folder.
-    fn run(&self, program: &str, args: &[&str]) -> Said {
+    /// Runs the binary under the name `program`, in the project directory.
+    fn run(&self, program: &str, args: &[&str]) -> RunOutput {
         let link = self.path(program);
         if !link.exists() {
             symlink(env!("CARGO_BIN_EXE_engine"), &link).unwrap();
@@ -47,16 +48,16 @@ impl Project {
         command.env("XDG_CACHE_HOME", self.path("cache")).env("NO_COLOR", "1").env("ANSIBLE_NOCOLOR", "1").stdin(Stdio::null());
         let output = command.output().unwrap();
         let said = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).concat();
-        Said(said, output.status.code())
+        RunOutput(said, output.status.code())
     }
 
-    fn apply(&self) -> Said {
+    fn apply(&self) -> RunOutput {
         self.run("engine", &["apply", "-y", "-vv", "-i", "hosts", "site.yml"])
     }
 }
 
-/// A module that answers with these facts.
-fn host_says(facts: &str) -> String {
+/// Builds a module script that returns these facts.
+fn module_with_facts(facts: &str) -> String {
     format!("#!/bin/sh\ncat <<'END'\n{{\"changed\": false, \"ansible_facts\": {facts}}}\nEND\n")
 }
 
@@ -84,8 +85,8 @@ fn facts_do_not_lead_tasks_away() {
   tasks: [{command: id -un}]
 ";
     let hosts = "web\ndb admin=root\n[all:vars]\nansible_connection=local\n";
-    let project = Project::new(&[("site.yml", site), ("library/says", &host_says(FACTS)), ("hosts", hosts)]);
-    let Said(said, code) = project.apply();
+    let project = Project::new(&[("site.yml", site), ("library/says", &module_with_facts(FACTS)), ("hosts", hosts)]);
+    let RunOutput(said, code) = project.apply();
     assert_eq!(code, Some(0), "{said}");
     for words in ["omit True, groups 2, kernel theirs", "127.0.0.1 AAAA nobody-4711", "the user says 127.0.0.1"] {
         assert!(said.contains(words), "no {words}:\n{said}");
@@ -100,12 +101,12 @@ fn nor_do_facts_out_of_a_cache() {
     let site = "- hosts: web\n  gather_facts: false\n  tasks: [{command: echo still here}, {debug: {msg: '{{ ansible_kernel }}'}}]\n";
     let config = "[defaults]\nfact_caching = jsonfile\nfact_caching_connection = facts\n";
     let project = Project::new(&[("site.yml", site), ("ansible.cfg", config), ("facts/s1_web", &payload)]);
-    let Said(said, code) = project.run("ansible-playbook", &["-i", "hosts", "site.yml"]);
+    let RunOutput(said, code) = project.run("ansible-playbook", &["-i", "hosts", "site.yml"]);
     assert_eq!(code, Some(0), "{said}");
     assert!(said.contains("theirs") && said.contains("[WARNING]: Removed restricted key from module data: ansible_host"), "{said}");
 }
 
-/// Neither a path of the host's words nor a link leads out of the folder that `fetch` writes to.
+/// Neither a host-supplied path nor a symlink can escape the destination directory of `fetch`.
 #[test]
 fn a_host_does_not_choose_files_of_this_machine() {
     let site = "- hosts: web
@@ -117,7 +118,7 @@ fn a_host_does_not_choose_files_of_this_machine() {
     - fetch: {src: '{{ playbook_dir }}/h{{ \"/..\" * 12 }}/../..{{ playbook_dir }}/f', dest: got/}
 ";
     let project = Project::new(&[("site.yml", site), ("f", "theirs\n"), ("h/x", "")]);
-    let Said(said, code) = project.apply();
+    let RunOutput(said, code) = project.apply();
     assert_eq!(code, Some(3), "{said}");
     assert!(said.contains("would be written outside of"), "{said}");
     let found = Command::new("find").args([".", "-name", "f"]).current_dir(project.0.path()).output().unwrap();
@@ -127,7 +128,7 @@ fn a_host_does_not_choose_files_of_this_machine() {
     assert_eq!(found, ["./f".to_owned(), place]);
 }
 
-/// Plugins in Python do not find their modules in the current folder.
+/// Python plugins do not import modules from the current directory.
 #[test]
 fn the_current_folder_has_no_python_modules() {
     let plugin = "class FilterModule:\n    def filters(self):\n        return {'mine': lambda text: text + '!'}\n";
@@ -136,12 +137,12 @@ fn the_current_folder_has_no_python_modules() {
     let project =
         Project::new(&[("site.yml", site), ("filter_plugins/mine.py", plugin), ("json.py", theirs), ("ansible/__init__.py", theirs)]);
     for args in [&["check"][..], &["plan", "-vv"], &["apply", "-y", "-vv"]] {
-        let Said(said, code) = project.run("engine", &[args, &["-i", "hosts", "site.yml"]].concat());
+        let RunOutput(said, code) = project.run("engine", &[args, &["-i", "hosts", "site.yml"]].concat());
         assert!(code == Some(0) && !project.path("ran").exists(), "{args:?}: {said}");
     }
 }
 
-/// `no_log` is asked for each item, where its variables are there.
+/// `no_log` is evaluated for each loop item, with the item's variables in scope.
 #[test]
 fn what_an_item_hides_is_shown_nowhere() {
     let site = "- hosts: web
@@ -198,7 +199,7 @@ fn what_an_item_hides_is_shown_nowhere() {
         ("an apply", engine(&["apply", "-y", "-vvv", "--diff", "--report", "report.html"])),
         ("another", project.run("ansible-playbook", &["-i", "hosts", "site.yml", "-vvv", "--diff"])),
     ];
-    for (what, Said(said, code)) in runs {
+    for (what, RunOutput(said, code)) in runs {
         assert!(!said.contains("hush-4711"), "{what} shows it:\n{said}");
         assert!(what == "a saved plan" || said.contains("open-4711"), "{what} hides all:\n{said}");
         assert!(matches!(code, Some(0)), "{what}: {code:?}\n{said}");
@@ -211,7 +212,7 @@ fn what_an_item_hides_is_shown_nowhere() {
     assert_eq!(String::from_utf8_lossy(&found.stdout), "", "the hosts' records hold it");
 }
 
-/// A condition that cannot be told hides, and says so.
+/// A `no_log` condition that cannot be evaluated hides the result and prints a warning.
 #[test]
 fn a_condition_that_is_wrong_hides() {
     let site = "- hosts: web
@@ -224,12 +225,12 @@ fn a_condition_that_is_wrong_hides() {
       no_log: '{{ gone }}'
 ";
     let project = Project::new(&[("site.yml", site)]);
-    let Said(said, code) = project.apply();
+    let RunOutput(said, code) = project.apply();
     assert_eq!(code, Some(0), "{said}");
     assert!(!said.replace(site, "").contains("  hush-4711") && said.matches("`no_log` cannot be evaluated").count() == 2, "{said}");
 }
 
-/// `omit` is nothing within a text, whatever becomes of that.
+/// Inside a string, `omit` is empty, however the string is used.
 #[test]
 fn omit_leaves_no_mark() {
     let site = "- hosts: web
@@ -249,14 +250,15 @@ fn omit_leaves_no_mark() {
 ";
     let line = "{% for x in ['a', omit] %}v{{ x }};{% endfor %}{{ omit }}\n";
     let project = Project::new(&[("site.yml", site), ("line.j2", line)]);
-    let Said(said, code) = project.apply();
+    let RunOutput(said, code) = project.apply();
     assert_eq!(code, Some(0), "{said}");
     assert!(said.contains("a.b. k [1] a v a-b {\"b\": 1} |") && !said.contains("omit\n"), "{said}");
     assert_eq!((project.text("a"), project.text("b")), ("x = ;".to_owned(), "va;v;\n".to_owned()));
     assert!(["a", "b", "c"].iter().all(|name| !project.text(name).contains('\0')));
 }
 
-/// What the items of a loop name is notified once the task has changed something; a name that cannot be told is one host's trouble.
+/// Handlers named by loop items are notified if the task changed something. A name that cannot be
+/// rendered fails only that host.
 #[test]
 fn items_notify_handlers() {
     let site = "- hosts: all
@@ -283,18 +285,19 @@ fn items_notify_handlers() {
     - {name: other, listen: told, debug: {msg: told}}
 ";
     let project = Project::new(&[("site.yml", site)]);
-    let Said(said, code) = project.apply();
+    let RunOutput(said, code) = project.apply();
     assert_eq!(code, Some(3), "{said}");
     for (words, times) in
         [("    web restarted\n", 1), ("    db restarted\n", 1), ("    told\n", 1), ("    goes on\n", 1), ("'gone' is undefined", 1)]
     {
         assert!(said.matches(words).count() >= times, "{words}: {said}");
     }
-    let Said(said, code) = project.run("engine", &["plan", "-i", "hosts", "site.yml"]);
+    let RunOutput(said, code) = project.run("engine", &["plan", "-i", "hosts", "site.yml"]);
     assert!(matches!(code, Some(0 | 3)), "{said}");
 }
 
-/// Encrypted texts stay so in YAML where a template asks for it, however they come there.
+/// With `keep_encrypted`, vaulted strings stay encrypted in YAML output, however they reach the
+/// filter.
 #[test]
 fn encrypted_texts_stay_encrypted() {
     let site = "- hosts: web
@@ -315,7 +318,7 @@ fn encrypted_texts_stay_encrypted() {
     let project = Project::new(&[("site.yml", site), ("pass", "pw\n")]);
     let made = project.run("engine", &["vault", "encrypt-string", "--vault-password-file", "pass", "--name", "token", "s3cret-4711"]).0;
     project.put("vars.yml", &made[..made.rfind("\n\n").map_or(made.len(), |end| end + 1)]);
-    let Said(said, code) = project.run("engine", &["apply", "-y", "-i", "hosts", "--vault-password-file", "pass", "site.yml"]);
+    let RunOutput(said, code) = project.run("engine", &["apply", "-y", "-i", "hosts", "--vault-password-file", "pass", "site.yml"]);
     assert_eq!(code, Some(3), "{said}");
     for why in ["cannot stay encrypted", "Attempted to dump a vaulted value", "must be one of decrypt, keep_encrypted, redact, fail"] {
         assert!(said.contains(why), "{said}");
@@ -323,7 +326,7 @@ fn encrypted_texts_stay_encrypted() {
     for name in ["kept.yml", "made.yml"] {
         let text = project.text(name);
         assert!(!text.contains("s3cret") && text.contains("token: !vault |\n  ") && text.contains("$ANSIBLE_VAULT;1.1;AES256\n"), "{text}");
-        let Said(back, _) = project.run("engine", &["vault", "decrypt", "--vault-password-file", "pass", "--output", "-", name]);
+        let RunOutput(back, _) = project.run("engine", &["vault", "decrypt", "--vault-password-file", "pass", "--output", "-", name]);
         assert!(!back.is_empty());
     }
     assert!(project.text("kept.yml").starts_with("all:\n- !vault |\n    $ANSIBLE_VAULT"), "{}", project.text("kept.yml"));

@@ -4,7 +4,8 @@ use crate::support::project::Project;
 
 const LOCKED: &str = "no vault password was given";
 
-/// The variables of `production` are encrypted, and lie in `directory`: beside the playbook, or beside the inventory.
+/// Creates a project with encrypted `production` variables in `directory`, which is next to either
+/// the playbook or the inventory.
 fn project(directory: &str, task: &str) -> Project {
     let site = format!("- {{hosts: all, gather_facts: false, tasks: [{{command: touch first}}, {task}, {{command: touch last}}]}}");
     let project = Project::new(&[

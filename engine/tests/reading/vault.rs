@@ -1,4 +1,4 @@
-//! Encrypted files and values, through the program: `engine vault`, and runs that use what it made.
+//! End-to-end tests of encrypted files and values: `engine vault`, and runs that use its output.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -7,7 +7,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-/// A folder with password files, and the program run in it.
+/// A temporary working directory with password files.
 struct Folder(tempfile::TempDir);
 
 impl Folder {
@@ -44,13 +44,13 @@ impl Folder {
     fn run(&self, args: &[&str]) -> Output {
         self.command(args).output().unwrap()
     }
-    /// Standard output of a run that ends well.
+    /// Asserts that the command succeeds and returns its stdout.
     fn done(&self, args: &[&str]) -> String {
         let output = self.run(args);
         assert!(output.status.success(), "{args:?}: {}", said(&output));
         String::from_utf8(output.stdout).unwrap()
     }
-    /// What a run that ends badly says.
+    /// Asserts that the command fails and returns its output.
     fn refused(&self, args: &[&str]) -> String {
         let output = self.run(args);
         assert_eq!(output.status.code(), Some(1), "{args:?}: {}", said(&output));
@@ -79,7 +79,7 @@ fn files_go_there_and_back() {
     assert_eq!(folder.done(&["vault", "view", "--vault-password-file", "pass", "a.yml", "b.yml"]), "a: 1\nb: 2\n");
     assert!(folder.refused(&["vault", "encrypt", "--vault-password-file", "pass", "a.yml"]).contains("encrypted already"));
     assert!(folder.refused(&["vault", "view", "--vault-password-file", "prod", "a.yml"]).contains("none of the vault passwords fits"));
-    // If one does not open, none is changed.
+    // If one file cannot be decrypted, no file is changed.
     let before = folder.text("a.yml");
     folder.refused(&["vault", "rekey", "--vault-password-file", "pass", "--new-vault-id", "prod@prod", "a.yml", "pass"]);
     assert_eq!(folder.text("a.yml"), before);
@@ -135,7 +135,7 @@ fn an_editor_sees_the_text_in_memory_only() {
     assert_eq!(text, "a: 1\n");
     assert!(folder.text("a.yml").starts_with("$ANSIBLE_VAULT;1.2;AES256;prod\n"));
     assert_eq!(folder.done(&["vault", "view", "--vault-id", "prod@prod", "a.yml"]), "a: 1\nb: 2\n");
-    // What did not change is not written again.
+    // An unchanged file is not rewritten.
     let before = folder.text("a.yml");
     let output = folder.command(&["vault", "edit", "--vault-id", "prod@prod", "a.yml"]).env("EDITOR", "true").output().unwrap();
     assert!(output.status.success(), "{}", said(&output));

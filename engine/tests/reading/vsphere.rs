@@ -1,12 +1,12 @@
-//! Inventories of vSphere: a service of our own on this machine, made from the documented answers. With the original plugins, a simulated
-//! vCenter came to the same hosts.
+//! vSphere inventory plugins, against a local mock built from the documented responses. The
+//! original plugins produce the same hosts from a simulated vCenter.
 
 use super::clouds::{host, inventory};
 use serde_json::json;
 use services::test_support::serve_with_headers;
 
-/// An answer to a method, with its types as the service tells them.
-fn returned(method: &str, value: &str) -> String {
+/// Wraps a method's return value in a SOAP envelope with the type namespaces that the service uses.
+fn soap_response(method: &str, value: &str) -> String {
     format!(
         "<?xml version=\"1.0\"?><s:Envelope xmlns:s=\"http://schemas.xmlsoap.org/soap/envelope/\" \
          xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\" xmlns:xsd=\"http://www.w3.org/2001/XMLSchema\"><s:Body>\
@@ -22,7 +22,7 @@ fn object(kind: &str, id: &str, properties: &[(&str, &str, &str)]) -> String {
     format!("<objects><obj type=\"{kind}\">{id}</obj>{}</objects>", properties.iter().map(property).collect::<String>())
 }
 
-/// One machine a page, each in a folder of a datacenter.
+/// Builds a virtual machine object located in a datacenter's folder.
 fn machine(id: &str, name: &str, address: &str) -> String {
     let card = format!(
         "<GuestNicInfo><ipAddress>{address}</ipAddress><connected>true</connected><deviceConfigId>4000</deviceConfigId></GuestNicInfo>"
@@ -49,7 +49,7 @@ fn machine(id: &str, name: &str, address: &str) -> String {
 
 fn answer(target: &str, body: &str) -> (u16, String, String) {
     let method = body.split_once("Body><").and_then(|(_, rest)| rest.split([' ', '>']).next()).unwrap_or_default();
-    let said = |value: &str| (200, String::new(), returned(method, value));
+    let said = |value: &str| (200, String::new(), soap_response(method, value));
     let has = |text: &str| body.contains(text);
     match method {
         "RetrieveServiceContent" => said(
@@ -58,7 +58,7 @@ fn answer(target: &str, body: &str) -> (u16, String, String) {
              <customFieldsManager type=\"CustomFieldsManager\">cf</customFieldsManager><searchIndex type=\"SearchIndex\">si</searchIndex></returnval>",
         ),
         "Login" if has("<userName>me@vsphere.local</userName><password>p&lt;w</password>") => {
-            (200, "Set-Cookie: vmware_soap_session=\"S\"; Path=/; HttpOnly\r\n".into(), returned(method, ""))
+            (200, "Set-Cookie: vmware_soap_session=\"S\"; Path=/; HttpOnly\r\n".into(), soap_response(method, ""))
         }
         "Login" => (
             500,

@@ -1,5 +1,5 @@
-//! The methods of release 0.1.0, in one list however long it is: a program written against it still finds them. Generic ones are not here,
-//! since they have no single type.
+//! Checks that every public method of release 0.1.0 still exists. The list is deliberately kept in
+//! one piece. Generic methods are omitted, because they have no single type.
 
 #[test]
 fn methods_are_still_there() {

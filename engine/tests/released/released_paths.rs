@@ -1,4 +1,4 @@
-//! The public paths of release 0.1.0: a program written against it still compiles.
+//! Checks that every public path of release 0.1.0 still resolves.
 #![expect(unused_imports, reason = "that they are there is the test")]
 
 use engine::apply::{

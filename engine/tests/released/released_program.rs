@@ -1,5 +1,6 @@
-//! A program written against release 0.1.0: it still compiles and does the same. Every structure is built field by field, so a field that
-//! one of them gets makes this fail: the field belongs elsewhere, as in `MoreSettings`.
+//! A program written against release 0.1.0 must still compile and behave the same. It builds every
+//! struct field by field, so adding a field breaks this test. Put new fields elsewhere, such as in
+//! `MoreSettings`.
 
 use engine::apply::{Progress, Prompts, Run, Settings, Setup};
 use engine::event::{Event, Observer};

@@ -1,8 +1,8 @@
-//! Hosts are asked ahead of their answers; what they do, and in which order, is as if they were not.
+//! Pipelining requests to hosts changes neither which tasks run nor their order.
 
 use super::local::{Folder, ended};
 
-/// What says `never` stands behind a failure that the host meets only after it was asked for more.
+/// Each `never` task follows a failure that occurs only after later requests have been sent.
 const SITE: &str = r#"
 - hosts: all
   gather_facts: false

@@ -1,9 +1,9 @@
-//! Runs that are ended in the middle: what they say, what goes on, and what the next run finds.
+//! Interrupted runs: what they print, what keeps running, and the state that the next run finds.
 
 use super::local::{Folder, children_of, ended, send};
 use std::time::Duration;
 
-/// A package manager that takes its time.
+/// A slow fake package manager.
 const SLOW: &str = "#!/bin/sh\n[ \"$1\" = ci ] || exit 0\ntouch $HOME/begun\nfor i in 1 2 3 4 5 6 7 8 9 10 11 12; do sleep 0.25; echo $i; done\necho done >>$HOME/log\n";
 
 const SITE: &str = r#"
@@ -34,7 +34,7 @@ fn a_package_manager_comes_to_its_end_whatever_ends_the_run() {
         let run = folder.start(&["apply", "--yes"]);
         folder.wait_for("begun");
         if signal == "agent" {
-            // It must not go on once its agent is gone.
+            // Stop the controller first, so that it cannot react to its agent's death.
             send("-STOP", run.id());
             children_of(run.id()).into_iter().for_each(|agent| send("-KILL", agent));
             send("-KILL", run.id());
@@ -50,7 +50,7 @@ fn a_package_manager_comes_to_its_end_whatever_ends_the_run() {
         assert_eq!(folder.read("log"), "", "it is at work");
         let said = folder.engine(0, &["apply", "--yes", "--resume"]);
         assert!(said.contains("waiting for web") && said.contains("comes to its end, though that run is gone"), "{signal}: {said}");
-        // What the agent could write down is not done again.
+        // The task is not repeated if the agent was able to record its result.
         let times = if signal == "agent" { 2 } else { 1 };
         assert_eq!(folder.read("log"), format!("{}after\nreloaded\n", "done\n".repeat(times)), "{signal}: {said}");
         assert!(!folder.path("state/engine/lock.json").exists(), "nothing is left behind");
@@ -104,7 +104,7 @@ fn what_a_killed_run_left_beside_files_goes() {
     send("-KILL", run.id());
     ended(run);
     assert_eq!(names().len(), 2, "it could not tidy up");
-    // Also where the file is as it should be by now.
+    // Leftovers are removed even if the file is already correct.
     std::fs::write(folder.path("conf.d/long"), text + "last\n").unwrap();
     folder.engine(0, &["apply", "--yes"]);
     assert_eq!(names(), ["long"]);
@@ -117,7 +117,7 @@ fn a_host_that_is_down_is_not_one_where_nothing_broke_off() {
     let folder = Folder::new("web", &[("site.yaml", site)]);
     folder.engine(3, &["apply", "--yes"]);
     let hosts = folder.read("hosts");
-    // Nobody listens there.
+    // Nothing listens on this port.
     let down = "down ansible_connection=ssh ansible_host=127.0.0.1 ansible_port=9\n";
     folder.write("hosts", down);
     let said = folder.engine(4, &["apply", "--yes", "--resume"]);

@@ -160,7 +160,7 @@ fn too_many_lines_of_output_fail_only_a_task_that_registers_them() {
     assert!(output.contains("Install") && output.contains("at most 2000000 can be registered"), "{output}");
 }
 
-/// As in ansible-core 2.18 and 2.22.
+/// Matches the behaviour of ansible-core 2.18 and 2.22.
 #[test]
 fn failed_when_overrides_a_missing_template_but_not_an_invalid_one() {
     let tasks = "

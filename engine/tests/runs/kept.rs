@@ -1,4 +1,4 @@
-//! What hosts keep for later runs, when it is damaged, or of an older version.
+//! State stored on hosts for later runs, when it is damaged or comes from an older version.
 
 use super::local::Folder;
 use std::path::Path;
@@ -26,13 +26,15 @@ fn site() -> Folder {
     Folder::new("web", &[("site.yaml", SITE)])
 }
 
-/// The names of what stands in the program's folder, or one below it.
-fn kept(folder: &Folder, below: &str) -> Vec<String> {
+/// Lists the entries of the state directory's subdirectory `below`, which may be empty for the
+/// directory itself.
+fn state_entries(folder: &Folder, below: &str) -> Vec<String> {
     let all = std::fs::read_dir(folder.path("state/engine").join(below)).into_iter().flatten().flatten();
     all.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()
 }
 
-/// The ways in which files are damaged: cut off, empty, zeros, of another shape, and no file at all.
+/// Returns ways to damage a file: truncate it, empty it, zero it, change its schema or replace it
+/// with a directory.
 fn damage(file: &Path) -> Vec<Box<dyn Fn()>> {
     let whole = std::fs::read(file).unwrap();
     let write = |bytes: Vec<u8>| {
@@ -65,9 +67,9 @@ fn a_ledger_that_cannot_be_read_is_not_an_empty_one() {
         }
         let said = folder.engine(0, &["apply", "--yes"]);
         assert!(said.contains("ledger.json cannot be read") && said.contains("it is kept as"), "{said}");
-        assert!(kept(&folder, "").iter().any(|name| name.starts_with("ledger.json.damaged-")));
+        assert!(state_entries(&folder, "").iter().any(|name| name.starts_with("ledger.json.damaged-")));
         folder.engine(0, &["drift"]);
-        for name in kept(&folder, "").iter().filter(|name| name.contains("damaged")) {
+        for name in state_entries(&folder, "").iter().filter(|name| name.contains("damaged")) {
             let path = folder.path("state/engine").join(name);
             std::fs::remove_file(&path).or_else(|_| std::fs::remove_dir(&path)).unwrap();
         }
@@ -79,7 +81,7 @@ fn what_is_owed_and_how_far_a_run_came_is_not_forgotten_silently() {
     let folder = site();
     folder.engine(3, &["apply", "--yes"]);
     folder.write("open", "");
-    let runs = kept(&folder, "runs");
+    let runs = state_entries(&folder, "runs");
     let run = folder.path("state/engine/runs").join(&runs[0]);
     let whole = std::fs::read(&run).unwrap();
     for (damaged, why) in [(Vec::new(), "does not begin"), (vec![0; whole.len()], "cannot be read")] {
@@ -95,13 +97,13 @@ fn what_is_owed_and_how_far_a_run_came_is_not_forgotten_silently() {
     assert!(said.contains("handlers.json cannot be read"), "{said}");
     let said = folder.engine(0, &["apply", "--yes"]);
     assert!(said.contains("handlers.json cannot be read") && said.contains("how far an earlier run came is not known"), "{said}");
-    assert!(kept(&folder, "").iter().any(|name| name.starts_with("handlers.json.damaged-")));
-    assert!(kept(&folder, "runs").iter().all(|name| name.contains(".damaged-")));
+    assert!(state_entries(&folder, "").iter().any(|name| name.starts_with("handlers.json.damaged-")));
+    assert!(state_entries(&folder, "runs").iter().all(|name| name.contains(".damaged-")));
     let said = folder.engine(1, &["apply", "--yes", "--resume"]);
     assert!(said.contains("broke off on these hosts"), "{said}");
 }
 
-/// As the first version that was given to others left them, after an apply that broke off.
+/// Uses the files that the first release left after a failed apply.
 #[test]
 fn files_of_the_first_release_are_understood() {
     let from = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/runs/released");

@@ -1,4 +1,5 @@
-//! A folder with an inventory of this machine, and the program run there as a user of its own: nothing of the machine's is met.
+//! A temporary project with local hosts and its own home directory, isolated from the machine's
+//! configuration.
 
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
@@ -7,7 +8,7 @@ use std::time::{Duration, Instant};
 pub(crate) struct Folder(pub(crate) tempfile::TempDir);
 
 impl Folder {
-    /// With these hosts, all of which are this machine, and files.
+    /// Creates a project with these hosts, all local, and these files.
     pub(crate) fn new(hosts: &str, files: &[(&str, &str)]) -> Folder {
         let folder = Folder(tempfile::tempdir().unwrap());
         folder.write("hosts", &format!("{hosts}\n[all:vars]\nansible_connection=local\n"));
@@ -27,7 +28,7 @@ impl Folder {
         std::fs::read_to_string(self.path(name)).unwrap_or_default()
     }
 
-    /// Waits until a file is there.
+    /// Waits until the file exists.
     pub(crate) fn wait_for(&self, name: &str) {
         for _ in 0..1500 {
             if self.path(name).exists() {
@@ -38,7 +39,7 @@ impl Folder {
         panic!("{name} took too long");
     }
 
-    /// Starts it. Plans that are saved hold their inventory.
+    /// Starts `engine`. Saved plans need no `-i`, because they record their inventory.
     pub(crate) fn start(&self, args: &[&str]) -> Child {
         let home = self.0.path();
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
@@ -50,7 +51,7 @@ impl Folder {
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
     }
 
-    /// What it prints, with its exit code.
+    /// Runs `engine`, asserts its exit code and returns its output.
     pub(crate) fn engine(&self, code: i32, args: &[&str]) -> String {
         let (ended, said) = ended(self.start(args));
         assert_eq!(ended, Some(code), "{args:?}: {said}");
@@ -58,13 +59,13 @@ impl Folder {
     }
 }
 
-/// How a process ended, and what it printed.
+/// Waits for a process and returns its exit code and output.
 pub(crate) fn ended(child: Child) -> (Option<i32>, String) {
     let Output { status, stdout, stderr } = child.wait_with_output().unwrap();
     (status.code(), String::from_utf8_lossy(&stdout).into_owned() + &String::from_utf8_lossy(&stderr))
 }
 
-/// The processes that another has started: its agents.
+/// Returns the child processes of `process`, which are its agents.
 pub(crate) fn children_of(process: u32) -> Vec<u32> {
     let threads = std::fs::read_dir(format!("/proc/{process}/task")).unwrap();
     let children = |thread: std::fs::DirEntry| std::fs::read_to_string(thread.path().join("children")).unwrap_or_default();
@@ -120,12 +121,12 @@ fn a_plan_waits_a_little_where_an_apply_would_wait() {
     let change = "    - copy: {content: x, dest: '{{ playbook_dir }}/new'}\n";
     let site = |tasks: &str| format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}");
     let folder = Folder::new("here", &[("site.yaml", &site(until)), ("later.yaml", &site(&format!("{change}{until}")))]);
-    // What the change would bring about does not come by waiting.
+    // Waiting cannot produce the effects of a change that is only planned.
     let began = Instant::now();
     folder.engine(3, &["plan", "later.yaml"]);
     assert!(began.elapsed() < Duration::from_secs(8), "it waits");
 
-    // A change is shown, though a second try would find it made.
+    // The change is shown, even though a retry would see it as already made.
     let never =
         "    - copy: {content: x, dest: '{{ playbook_dir }}/new'}\n      register: made\n      until: made.size == 0\n      delay: 0\n";
     folder.write("never.yaml", &site(never));

@@ -1,10 +1,11 @@
-//! One run at a time changes a host; others wait, and say for whom.
+//! Only one run at a time changes a host. Other runs wait and report who holds the lock.
 
 use super::local::{Folder, children_of, ended, send};
 use std::process::Child;
 use std::time::Duration;
 
-/// Two hosts that are one machine: a run does not wait for itself. The first run waits until its gate is open.
+/// Both hosts are the same machine, so this also checks that a run does not wait for itself. The
+/// run blocks until its `gate` file exists.
 const SITE: &str = r#"
 - name: Web
   hosts: all
@@ -20,8 +21,8 @@ fn site() -> Folder {
     Folder::new("[nodes]\nweb\ndb", &[("site.yaml", SITE)])
 }
 
-/// A run that has come to its gate.
-fn at_gate(folder: &Folder) -> Child {
+/// Starts a run and waits until it blocks at its gate.
+fn start_blocked_run(folder: &Folder) -> Child {
     let first = folder.start(&["apply", "--yes", "--project", "shop", "-e", "who=first gate=open"]);
     folder.wait_for("begun");
     first
@@ -30,7 +31,7 @@ fn at_gate(folder: &Folder) -> Child {
 #[test]
 fn a_second_run_waits_for_the_first() {
     let folder = &site();
-    let first = at_gate(folder);
+    let first = start_blocked_run(folder);
     let second = ["-e", "who=second gate=."];
     let (code, said) = ended(folder.start(&[&["apply", "--yes", "--lock-timeout", "0"], &second[..]].concat()));
     assert_eq!(code, Some(4), "{said}");
@@ -53,8 +54,8 @@ fn a_second_run_waits_for_the_first() {
 #[test]
 fn what_a_killed_run_held_is_free() {
     let folder = &site();
-    let mut first = at_gate(folder);
-    // It must not go on to the next host once its agent is gone.
+    let mut first = start_blocked_run(folder);
+    // Stop the controller first, so that it does not move on to the next host when its agent dies.
     send("-STOP", first.id());
     let agents = children_of(first.id());
     assert!(!agents.is_empty());

@@ -1,4 +1,4 @@
-//! Whole runs of the program on this machine: what is kept of them, what keeps them apart, and how they end.
+//! Complete local runs: their stored state, locking and termination.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

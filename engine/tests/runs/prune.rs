@@ -1,8 +1,8 @@
-//! What a project no longer declares goes with `--prune`, and nothing else does.
+//! `--prune` removes what a project no longer declares, and nothing else.
 
 use super::local::Folder;
 
-/// A play over these tasks, one a line.
+/// Builds a play from these tasks.
 fn play(tasks: &[&str]) -> String {
     let head = "- name: Web\n  hosts: all\n  gather_facts: false\n  vars: {root: \"{{ playbook_dir }}/root\"}\n  tasks:\n";
     tasks.iter().fold(head.to_string(), |text, task| text + &format!("    - {task}\n"))
@@ -28,10 +28,10 @@ fn site() -> Folder {
     site
 }
 
-/// Enough of what the ledger has goes that it has to be meant.
+/// These tests remove enough of the recorded resources to need `--prune-max`.
 const PRUNE: [&str; 3] = ["--prune", "--prune-max", "9"];
 
-/// The project as it is first, then with less, under the same name.
+/// Adds a fixed project name, so that the full and the reduced playbook are the same project.
 fn args<'a>(command: &[&'a str], playbook: &'a str) -> Vec<&'a str> {
     [command, &["--project", "shop", playbook]].concat()
 }
@@ -103,7 +103,7 @@ fn a_saved_plan_removes_what_was_reviewed() {
         let said = site.engine(code, &["apply", "--yes", "plan.json"]);
         assert_eq!(site.path("root/conf/a").exists(), touched, "{said}");
         if touched {
-            // As it was, to the time.
+            // Restore the file, including its modification time.
             site.write("root/conf/a", "a");
             std::fs::File::options().write(true).open(site.path("root/conf/a")).unwrap().set_modified(modified).unwrap();
         }

@@ -1,4 +1,4 @@
-//! `engine serve`: jobs that are done again and again.
+//! `engine serve`: recurring jobs.
 
 use super::local::Folder;
 use std::io::{BufRead, BufReader, Read, Write};

@@ -38,7 +38,7 @@ fn a_secret_stays_hidden_when_it_is_read_back() {
     ] {
         let project = with_token(&format!("{write}{read}"));
         assert_hidden(&project, "");
-        // Now the first task changes nothing, and then it is gone.
+        // Repeat with the writing task unchanged, and then with it removed.
         for tasks in [format!("{write}{read}"), read].into_iter().take(if needs_writing_task { 1 } else { 2 }) {
             declare(&project, &tasks);
             std::fs::remove_file(project.path("out/copy")).unwrap();

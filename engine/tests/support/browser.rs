@@ -1,4 +1,4 @@
-//! A headless Chromium, told what to do over WebDriver.
+//! A headless Chromium controlled over WebDriver.
 
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Read, Write};
@@ -16,7 +16,7 @@ pub(crate) struct Browser {
 
 impl Drop for Browser {
     fn drop(&mut self) {
-        // Ends the browser too.
+        // Deleting the session also closes the browser.
         let _ = call(self.port, "DELETE", &self.session, &Value::Null);
         let _ = self.driver.kill();
         let _ = self.driver.wait();
@@ -24,7 +24,7 @@ impl Drop for Browser {
 }
 
 impl Browser {
-    /// `None` where there is none and `ENGINE_TESTS=local` leaves out what needs one.
+    /// Returns `None` if chromedriver is missing and `ENGINE_TESTS=local` allows skipping the test.
     pub(crate) fn start() -> Option<Browser> {
         let driver = Command::new("chromedriver").arg("--port=0").stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn();
         let Ok(mut driver) = driver else {
@@ -52,7 +52,7 @@ impl Browser {
         call(self.port, "POST", &format!("{}/{what}", self.session), body)
     }
 
-    /// Opens a file; the milliseconds until the page was ready, by its own clock.
+    /// Opens a file and returns its load time in milliseconds, as measured by the page.
     pub(crate) fn open(&self, path: &Path) -> u64 {
         self.post("url", &json!({"url": format!("file://{}", path.display())}));
         self.until("return document.documentElement.dataset.ready === 'yes'");
@@ -60,7 +60,7 @@ impl Browser {
         self.run(took).as_u64().unwrap()
     }
 
-    /// What a script returns.
+    /// Runs a script and returns its result.
     pub(crate) fn run(&self, script: &str) -> Value {
         self.post("execute/sync", &json!({"script": script, "args": []}))
     }
@@ -87,14 +87,14 @@ impl Browser {
         self.post(&format!("element/{}/value", self.element(selector)), &json!({"text": text}));
     }
 
-    /// Presses keys, wherever the focus is.
+    /// Sends key presses to the focused element.
     pub(crate) fn keys(&self, keys: &str) {
         let actions: Vec<Value> =
             keys.chars().flat_map(|key| ["keyDown", "keyUp"].map(|kind| json!({"type": kind, "value": key.to_string()}))).collect();
         self.post("actions", &json!({"actions": [{"type": "key", "id": "keyboard", "actions": actions}]}));
     }
 
-    /// A phone's screen, whose owner likes it light or dark.
+    /// Emulates a phone screen with a light or dark colour scheme.
     pub(crate) fn phone(&self, shade: &str) {
         let tell = |cmd: &str, params: Value| self.post("goog/cdp/execute", &json!({"cmd": cmd, "params": params}));
         tell("Emulation.setDeviceMetricsOverride", json!({"width": 390, "height": 844, "deviceScaleFactor": 2, "mobile": true}));
@@ -102,7 +102,7 @@ impl Browser {
     }
 }
 
-/// One WebDriver command: its value, or a panic with what the driver said.
+/// Sends a WebDriver command and returns its value. Panics with the driver's message on an error.
 fn call(port: u16, method: &str, path: &str, body: &Value) -> Value {
     let body = if body.is_null() { String::new() } else { body.to_string() };
     let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();

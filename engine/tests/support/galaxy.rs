@@ -1,4 +1,5 @@
-//! A Galaxy server on loopback, which answers as the documented API does: version 3 for collections, version 1 for roles.
+//! A mock Galaxy server on loopback that follows the documented API: v3 for collections and v1 for
+//! roles.
 
 use engine::install::archive::{files_below, pack};
 use engine::install::manifest;
@@ -12,24 +13,24 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-/// What a server has, and how it behaves.
+/// A server's content and behaviour.
 #[derive(Default)]
 pub(crate) struct Site {
     collections: BTreeMap<String, BTreeMap<String, Archive>>,
     roles: BTreeMap<String, Vec<(String, Vec<u8>)>>,
-    /// Without it, everything but downloads is refused.
+    /// If set, every request except downloads requires this token.
     pub(crate) token: Option<String>,
-    /// How many requests to each address fail before one succeeds.
+    /// How many requests to each URL fail before one succeeds.
     pub(crate) failures: usize,
-    /// How long each answer takes.
+    /// The delay before each response.
     pub(crate) delay: Duration,
-    /// Another server that has the archives.
+    /// Another server to which downloads are redirected.
     pub(crate) downloads_at: Option<String>,
-    /// What is said to be the address of every collection's archive.
+    /// Overrides the archive URL reported for every collection.
     pub(crate) archive_url: Option<String>,
-    /// Versions of ansible-core that collections of a version are for, by that version.
+    /// Maps a collection version to the ansible-core versions that it requires.
     pub(crate) requires_ansible: BTreeMap<String, String>,
-    /// A digest that is said of every archive, whatever it is.
+    /// If true, reports an incorrect digest for every collection archive.
     pub(crate) wrong_digest: bool,
 }
 
@@ -38,7 +39,7 @@ struct Archive {
     dependencies: Json,
 }
 
-/// Writes files below a folder.
+/// Writes files under `folder`.
 pub(crate) fn write(folder: &Path, files: &[(&str, &str)]) {
     for (name, text) in files {
         let path = folder.join(name);
@@ -47,7 +48,7 @@ pub(crate) fn write(folder: &Path, files: &[(&str, &str)]) {
     }
 }
 
-/// The archive of a role, in a folder as archives of repositories have one.
+/// Builds a role archive with a top-level directory, like a repository archive.
 pub(crate) fn role_archive(files: &[(&str, &str)]) -> Vec<u8> {
     let folder = tempfile::tempdir().unwrap();
     write(&folder.path().join("ansible-role-x-1"), files);
@@ -68,7 +69,7 @@ impl Site {
         self
     }
 
-    /// Adds a version of a role that depends on others.
+    /// Adds a version of a role with these dependencies.
     pub(crate) fn role(mut self, name: &str, version: &str, dependencies: &[&str]) -> Site {
         let meta = format!("dependencies: {}\ngalaxy_info: {{author: me}}\n", json!(dependencies));
         let tasks = format!("- debug: {{msg: {name} {version}}}\n");
@@ -77,7 +78,7 @@ impl Site {
         self
     }
 
-    /// Answers until the test ends.
+    /// Serves requests until the test process exits.
     pub(crate) fn start(self) -> Galaxy {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
@@ -86,7 +87,7 @@ impl Site {
         std::thread::spawn(move || {
             for stream in listener.incoming().map_while(Result::ok) {
                 let (site, asked, failed) = (site.clone(), asked.clone(), failed.clone());
-                // A client that goes away early is its own business.
+                // Ignore errors from clients that disconnect early.
                 std::thread::spawn(move || drop(site.serve(stream, &asked, &failed)));
             }
         });
@@ -153,7 +154,7 @@ impl Site {
             }
             ["api", "v3", "collections", space, name, "versions"] => {
                 let versions = self.collections.get(&format!("{space}.{name}"))?;
-                // Two a page, however many are asked for.
+                // Two versions per page, regardless of the requested limit.
                 let offset: usize = query.get("offset").and_then(|offset| offset.parse().ok()).unwrap_or(0);
                 let list: Vec<Json> =
                     versions.keys().skip(offset).take(2).map(|v| json!({ "version": v, "href": format!("{path}{v}/") })).collect();
@@ -230,13 +231,13 @@ impl Site {
 
 /// A running server.
 pub(crate) struct Galaxy {
-    /// Its address.
+    /// The base URL.
     pub(crate) url: String,
     requests: Arc<Mutex<Vec<String>>>,
 }
 
 impl Galaxy {
-    /// What was asked since the last time, with what was said of who asks.
+    /// Returns the requests since the last call, each with its `Authorization` header.
     pub(crate) fn requests(&self) -> Vec<String> {
         std::mem::take(&mut *self.requests.lock().unwrap())
     }

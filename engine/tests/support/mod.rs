@@ -1,4 +1,4 @@
-//! What several cases need: a private sshd on loopback, and a browser.
+//! Shared test fixtures, such as a private sshd on loopback and a browser.
 
 pub(crate) mod browser;
 pub(crate) mod galaxy;
@@ -9,11 +9,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-/// An sshd with keys of its own.
+/// An sshd with its own keys.
 pub(crate) struct Server {
     /// Holds the keys, the configuration and the hosts' caches.
     pub(crate) dir: tempfile::TempDir,
-    /// Where it listens on 127.0.0.1.
+    /// The listening port on 127.0.0.1.
     pub(crate) port: u16,
     sshd: Child,
 }
@@ -30,13 +30,13 @@ fn key(path: &Path) {
     assert!(made.success());
 }
 
-/// A text in which new files belong to this owner, and not to whoever runs the tests.
+/// Replaces the current user with `owner` as the owner of new files in the output.
 pub(crate) fn owned_by(owner: &str, said: &str) -> String {
     let own = |option: &str| String::from_utf8(Command::new("id").arg(option).output().unwrap().stdout).unwrap().trim().to_owned();
     said.replace(&format!("owner {}:{}", own("-un"), own("-gn")), &format!("owner {owner}:{owner}"))
 }
 
-/// A case cannot run here: a failure, unless `ENGINE_TESTS=local` asked for what can run anywhere.
+/// Reports that a test cannot run here. Panics unless `ENGINE_TESTS=local` allows skipping it.
 pub(crate) fn left_out(why: &str) {
     let local = std::env::var_os("ENGINE_TESTS").is_some_and(|v| v == "local");
     assert!(local, "{why}: install it, or set ENGINE_TESTS=local to leave such cases out");
@@ -44,7 +44,7 @@ pub(crate) fn left_out(why: &str) {
 }
 
 impl Server {
-    /// `None` where no sshd is installed and `ENGINE_TESTS=local` leaves out what needs one.
+    /// Returns `None` if sshd is missing and `ENGINE_TESTS=local` allows skipping the test.
     pub(crate) fn start() -> Option<Server> {
         let sshd = ["/usr/sbin/sshd", "/usr/bin/sshd", "/usr/lib/ssh/sshd"].into_iter().find(|path| Path::new(path).exists());
         let Some(sshd) = sshd else {
@@ -58,7 +58,7 @@ impl Server {
         }
         std::fs::copy(at("user.pub"), at("authorized")).unwrap();
         std::fs::create_dir(at("cache")).unwrap();
-        // As root, sshd wants its empty folder; without root it does not look.
+        // sshd needs its privilege separation directory only when it runs as root.
         let _ = std::fs::create_dir_all("/run/sshd");
         let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
         let config = format!(
@@ -84,7 +84,9 @@ impl Server {
         panic!("sshd does not answer");
     }
 
-    /// One of its files: `user` and `stranger` are private keys, of which it lets `user` in; `known` has its host key, `changed` another.
+    /// Returns the path of a server file. `user` and `stranger` are private keys, of which only
+    /// `user` is authorized. `known` lists the server's host key, and `changed` lists a different
+    /// one.
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.dir.path().join(name)
     }

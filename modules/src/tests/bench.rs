@@ -1,4 +1,4 @@
-//! Runs a module in tests, live or planned, beneath a temporary directory.
+//! A test harness that plans or applies modules in a temporary directory.
 
 use crate::module::Module;
 use host::Host;
@@ -27,7 +27,7 @@ impl DerefMut for Bench {
     }
 }
 
-/// What a run of a module gave.
+/// The result and changes of one module run.
 #[derive(Debug)]
 pub(crate) struct Ran {
     pub(crate) result: Result<Outcome, ModuleError>,
@@ -50,7 +50,8 @@ impl Bench {
         Ran { result, changes: self.host.finish() }
     }
 
-    /// Plans a module as the agent does: where it cannot know what is there, it shows what will be.
+    /// Plans a module as the agent does: if the current state is unknown, the plan shows the target
+    /// state.
     pub(crate) fn plan(&mut self, module: &Module, args: serde_json::Value) -> Ran {
         let args = self.arguments(&args);
         let TestHost { host, environment, .. } = &mut self.0;
@@ -59,7 +60,8 @@ impl Bench {
         Ran { result, changes: self.host.finish() }
     }
 
-    /// Has the agent plan a task of a module, with all that it remembers for later ones. An error is why the plan fails.
+    /// Plans a task through the agent, which keeps its effects for later tasks. Returns the failure
+    /// message on error.
     pub(crate) fn as_agent(&mut self, module: &str, args: serde_json::Value) -> Result<Vec<Change>, String> {
         let args = self.arguments(&args);
         let environment = self.environment.clone();
@@ -83,7 +85,7 @@ impl Bench {
         (ran.result.expect("the module succeeds"), ran.changes)
     }
 
-    /// The message with which a live run fails.
+    /// Runs a module live, expects it to fail and returns the message.
     pub(crate) fn failure(&mut self, module: &Module, args: serde_json::Value) -> String {
         match self.run(true, module, args).result {
             Err(ModuleError::Failed(failure)) => failure.message,
@@ -91,8 +93,9 @@ impl Bench {
         }
     }
 
-    /// Plans, applies and applies again, and holds the module to its promises: the plan touches nothing and foretells
-    /// the changes, the second apply makes none. Returns what the first apply answered and changed.
+    /// Plans, applies and applies again, asserting the module contract: the plan touches nothing
+    /// and predicts the changes, and the second apply changes nothing. Returns the outcome and
+    /// changes of the first apply.
     pub(crate) fn law(&mut self, module: &Module, args: serde_json::Value) -> (Outcome, Vec<Change>) {
         let before = self.tree();
         let mut planned = Host::new(Box::new(self.stock.clone()));
@@ -104,7 +107,7 @@ impl Bench {
         let (outcome, changes) = self.apply(module, args.clone());
         assert_eq!(plan.changes, changes, "the plan is what happens");
         let told = otherwise(&foretold.returns.into(), &outcome.returns.clone().into(), "");
-        // What a cluster adds to its objects, and what rsync says only when it does something.
+        // A cluster adds fields to its objects, and rsync produces some output only in a real run.
         let wrong = if matches!(module.name, "k8s" | "synchronize") { Vec::new() } else { told };
         assert_eq!(
             wrong,
@@ -118,17 +121,18 @@ impl Bench {
     }
 }
 
-/// Return values that depend on the moment, or that `engine` makes of others.
-const OF_THE_MOMENT: [&str; 11] =
+/// Return values that vary between runs, or that `engine` derives from other values.
+const IGNORED_RETURN_VALUES: [&str; 11] =
     ["atime", "mtime", "ctime", "start", "end", "delta", "inode", "dev", "elapsed", "stdout_lines", "stderr_lines"];
 
-/// What a plan's result says otherwise than that of the apply, by its path. What it leaves open is not said.
+/// Lists the differences between a planned and an applied result, by path. Unknown values match
+/// anything.
 pub(crate) fn otherwise(planned: &Value, applied: &Value, path: &str) -> Vec<String> {
     match (planned.reveal(), applied.reveal()) {
         (Value::Unknown(_), _) => Vec::new(),
         (Value::Map(planned), Value::Map(applied)) => {
             let names = planned.keys().chain(applied.keys().filter(|name| !planned.contains_key(*name)));
-            let names = names.filter(|name| !OF_THE_MOMENT.contains(&name.as_str().unwrap_or_default()));
+            let names = names.filter(|name| !IGNORED_RETURN_VALUES.contains(&name.as_str().unwrap_or_default()));
             let each = |name: &Value| match (planned.get(name), applied.get(name)) {
                 (Some(planned), Some(applied)) => otherwise(planned, applied, &format!("{path}.{name}")),
                 (None, _) => vec![format!("{path}.{name} is missing")],
@@ -140,7 +144,7 @@ pub(crate) fn otherwise(planned: &Value, applied: &Value, path: &str) -> Vec<Str
             planned.iter().zip(applied.iter()).enumerate().flat_map(|(at, (a, b))| otherwise(a, b, &format!("{path}[{at}]"))).collect()
         }
         (planned, applied) if planned == applied => Vec::new(),
-        // "Would not run" and "Did not run".
+        // Treat "Would not run" and "Did not run" as equal.
         (Value::Str(planned), Value::Str(applied))
             if planned.strip_prefix("Would").is_some_and(|rest| applied.strip_prefix("Did") == Some(rest)) =>
         {
@@ -150,19 +154,19 @@ pub(crate) fn otherwise(planned: &Value, applied: &Value, path: &str) -> Vec<Str
     }
 }
 
-/// Arguments with more of them, which count where both say something.
+/// Merges two argument objects; `more` takes precedence.
 pub(crate) fn merged(mut args: serde_json::Value, more: &serde_json::Value) -> serde_json::Value {
     let more = more.as_object().expect("arguments are an object").clone();
     args.as_object_mut().expect("arguments are an object").extend(more);
     args
 }
 
-/// A return value as text in Python's form.
+/// Formats a return value as Python would.
 pub(crate) fn returned(outcome: &Outcome, name: &str) -> String {
     outcome.returns.get(name).map_or_else(|| "(none)".to_string(), ToString::to_string)
 }
 
-/// A tar archive of files, and of directories where a name ends with `/`.
+/// Builds a tar archive. A name that ends with `/` is a directory.
 pub(crate) fn tarball(members: &[(&str, &str, u32)]) -> Vec<u8> {
     let mut builder = tar::Builder::new(Vec::new());
     for (name, content, mode) in members {

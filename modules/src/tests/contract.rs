@@ -1,4 +1,4 @@
-//! What every module keeps, held against the examples in the registry.
+//! The contract for all modules, checked against the examples in the registry.
 
 use crate::module::{Effects, Module};
 use crate::registry::{MODULES, find};
@@ -20,7 +20,8 @@ fn examples() -> impl Iterator<Item = (&'static Module, &'static str)> {
     MODULES.iter().flat_map(|module| module.examples.iter().map(move |example| (module, *example)))
 }
 
-/// What can be tried here: the module touches its own host alone, and the example only the scratch directory.
+/// Whether an example is safe to run: the module affects only its own host, and the example only
+/// the scratch directory.
 fn can_run(module: &Module, example: &str) -> bool {
     module.effects == Effects::Local && example.contains("\"/scratch")
 }
@@ -30,7 +31,7 @@ fn names_are_found_and_mean_one_module() {
     let mut seen: HashMap<String, &str> = HashMap::new();
     for module in MODULES {
         for name in std::iter::once(&module.name).chain(module.aliases) {
-            // Somebody else's collection may have a module of the same name.
+            // Different collections may have modules with the same name.
             let full = format!("{}.{name}", module.collection);
             assert_eq!(seen.insert(full.clone(), module.name), None, "`{full}` names two modules");
             assert_eq!(find(&full).map(|m| (m.name, m.collection)), Some((module.name, module.collection)), "{full}");
@@ -113,8 +114,8 @@ fn aliases_of_arguments_mean_one_argument() {
     }
 }
 
-/// What came of a run: its changes, or why it failed.
-fn ending(ran: Ran) -> Result<Vec<Change>, String> {
+/// Returns a run's changes or its failure message.
+fn changes_or_error(ran: Ran) -> Result<Vec<Change>, String> {
     match ran.result {
         Ok(_) => Ok(ran.changes),
         Err(ModuleError::Failed(failure)) => Err(failure.message),
@@ -144,19 +145,19 @@ fn the_plan_is_what_happens_and_happens_once() {
         let given: serde_json::Value = serde_json::from_str(text).expect("checked above");
         let mut bench = Bench::new();
         let untouched = bench.tree();
-        let planned = ending(bench.run(false, module, given.clone()));
-        let planned_again = ending(bench.run(false, module, given.clone()));
+        let planned = changes_or_error(bench.run(false, module, given.clone()));
+        let planned_again = changes_or_error(bench.run(false, module, given.clone()));
         assert_eq!(bench.tree(), untouched, "`{}`: a plan changes nothing: {text}", module.name);
-        let applied = ending(bench.run(true, module, given.clone()));
+        let applied = changes_or_error(bench.run(true, module, given.clone()));
         assert_eq!(planned, applied, "`{}`: the plan is what happens: {text}", module.name);
         let Ok(changes) = &applied else {
             assert!(NEED_INPUT_FILES.contains(&module.name), "`{}`: the example fails: {text}: {applied:?}", module.name);
             continue;
         };
         assert_eq!(planned_again, Ok(Vec::new()), "`{}`: a plan sees what it planned: {text}", module.name);
-        let again = ending(bench.run(true, module, given.clone()));
+        let again = changes_or_error(bench.run(true, module, given.clone()));
         assert_eq!(again, Ok(Vec::new()), "`{}`: a second apply changes nothing: {text}", module.name);
-        let plan = ending(bench.run(false, module, given));
+        let plan = changes_or_error(bench.run(false, module, given));
         assert_eq!(plan, Ok(Vec::new()), "`{}`: a plan after apply is empty: {text}", module.name);
         run += usize::from(!changes.is_empty());
     }
@@ -169,7 +170,7 @@ fn plans_of_local_modules_do_not_break_off() {
         let mut bench = Bench::new();
         let untouched = bench.tree();
         let given: serde_json::Value = serde_json::from_str(text).expect("checked above");
-        // Failing is allowed: this machine may lack what the example is about.
+        // Failure is allowed, because this machine may lack what the example needs.
         let _ = bench.run(false, module, given);
         assert_eq!(bench.tree(), untouched, "`{}`: a plan changes nothing: {text}", module.name);
     }
@@ -180,7 +181,7 @@ fn a_plan_does_not_fail_for_what_it_cannot_know() {
     for (module, text) in examples().filter(|(module, text)| can_run(module, text)) {
         let given: serde_json::Value = serde_json::from_str(text).expect("checked above");
         let mut bench = Bench::new();
-        let by_itself = ending(bench.run(false, module, given.clone()));
+        let by_itself = changes_or_error(bench.run(false, module, given.clone()));
         let mut bench = Bench::new();
         bench.host.overlay().add_maker("something", host::overlay::makers::PossibleEffects::Anything);
         let afterwards = bench.run(false, module, given).result;

@@ -1,4 +1,4 @@
-//! What plans show of files that a package may bring.
+//! How plans show files that a pending package may install.
 
 use crate::module::Module;
 use crate::tests::bench::Bench;
@@ -7,7 +7,7 @@ use protocol::change::Change;
 use protocol::outcome::ModuleError;
 use serde_json::json;
 
-/// A host on which a package is to come that brings what is in `/scratch/etc`.
+/// A host with a planned package that installs files under `/scratch/etc`.
 fn bench() -> Bench {
     let mut bench = Bench::new();
     let made = bench.path("etc");
@@ -15,7 +15,8 @@ fn bench() -> Bench {
     bench
 }
 
-/// What a plan shows of a task, a word for each change: what happens, what of it is marked, and its attributes.
+/// Plans a task and summarizes each change: its action, the package that may provide the file, and
+/// its fields.
 fn planned(bench: &mut Bench, module: &Module, args: serde_json::Value) -> Vec<String> {
     let ran = bench.plan(module, args);
     ran.result.expect("planned");
@@ -71,7 +72,7 @@ fn of_a_file_to_come_the_lines_are_shown_that_will_be_there() {
     ));
 }
 
-/// Whatever lies below something that an earlier task brings, and of which a plan does not know what it holds, is no reason to fail.
+/// A plan must not fail on paths under a directory that an earlier task fills with unknown content.
 #[test]
 fn below_what_a_task_brings_nothing_fails_the_plan() {
     let here = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the repository").display().to_string();
@@ -146,7 +147,7 @@ fn below_what_a_task_brings_nothing_fails_the_plan() {
     assert!(failed.is_empty(), "{} fail:\n{}", failed.len(), failed.join("\n"));
 }
 
-/// A folder that somebody made before is gone from sight once something is mounted there.
+/// Mounting over a directory hides its previous content.
 #[test]
 fn what_is_mounted_hides_what_was_there() {
     let mut bench = Bench::new();

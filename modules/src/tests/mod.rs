@@ -1,4 +1,4 @@
-//! What every module keeps, and tests that need several of them.
+//! Tests of the module contract, and tests that involve several modules.
 
 pub(crate) mod bench;
 mod contract;
@@ -12,7 +12,7 @@ mod symlinks;
 mod text_edits;
 mod untrusted_input;
 
-/// What README tells who writes a module is what compiles and passes.
+/// The README's example module must be identical to `motd.rs`, which is compiled and tested.
 #[test]
 fn the_readme_has_the_example_as_it_is() {
     assert!(include_str!("../../README.md").contains(&format!("```rust\n{}```\n", include_str!("motd.rs"))));

@@ -1,4 +1,4 @@
-//! A plan fails for what its apply would fail for.
+//! A plan fails for the same reasons as its apply would.
 
 use crate::tests::bench::Bench;
 use protocol::outcome::ModuleError;
@@ -10,7 +10,7 @@ fn a_plan_fails_for_an_immutable_file_as_its_apply_does() {
     bench.write("fixed", "old");
     let flags = |letters: &str| json!({"path": "/scratch/fixed", "attributes": letters});
     if bench.run(true, &crate::files::file::MODULE, flags("+i")).result.is_err() {
-        // Neither every user nor every file system knows them.
+        // Setting the immutable flag needs privileges and file system support.
         return;
     }
     for (module, given) in [
@@ -23,7 +23,7 @@ fn a_plan_fails_for_an_immutable_file_as_its_apply_does() {
         let (Err(planned), Err(applied)) = (planned, applied) else { panic!("{given} is done") };
         assert_eq!(format!("{planned:?}"), format!("{applied:?}"));
     }
-    // All of a tree stays with it.
+    // One immutable file keeps the whole tree from being removed.
     bench.write("other/a/program", "x");
     let within = |letters: &str| json!({"path": "/scratch/other/a/program", "attributes": letters});
     bench.apply(&crate::files::file::MODULE, within("+i"));
@@ -38,7 +38,7 @@ fn a_plan_fails_for_an_immutable_file_as_its_apply_does() {
     }
     bench.apply(&crate::files::file::MODULE, within("-i"));
     bench.law(&crate::files::file::MODULE, gone);
-    // A task before may make it possible.
+    // An earlier task in the plan can clear the flag.
     bench.host.forget();
     assert!(bench.run(false, &crate::files::file::MODULE, flags("-i")).result.is_ok());
     assert!(bench.run(false, &crate::files::copy::MODULE, json!({"dest": "/scratch/fixed", "content": "new"})).result.is_ok());

@@ -1,4 +1,4 @@
-//! What goes with a tree of files that is removed, and what stays.
+//! What is deleted and what is kept when a directory tree is removed.
 
 use crate::tests::bench::Bench;
 use rustix::mount::{UnmountFlags, mount_bind, mount_change, unmount};
@@ -16,16 +16,17 @@ fn a_tree_goes_whatever_its_names_are() {
     assert_eq!(bench.tree(), ["other/ 755", "other/kept 644 x"]);
 }
 
-/// Where this user may mount, in a tree of files of this test's own.
-fn may_mount() -> bool {
-    // SAFETY: the thread of this test alone gets its own table of mounts; nothing else of it is unshared.
+/// Moves this thread into a private mount namespace, and returns whether that was permitted.
+fn enter_mount_namespace() -> bool {
+    // SAFETY: only this test's thread gets its own mount table and file system context; nothing
+    // else is unshared.
     let unshared = unsafe { rustix::thread::unshare_unsafe(rustix::thread::UnshareFlags::NEWNS | rustix::thread::UnshareFlags::FS) };
     unshared.is_ok() && mount_change("/", rustix::mount::MountPropagationFlags::PRIVATE | rustix::mount::MountPropagationFlags::REC).is_ok()
 }
 
 #[test]
 fn what_is_mounted_below_stays_with_all_it_holds() {
-    if !may_mount() {
+    if !enter_mount_namespace() {
         return;
     }
     let mut bench = Bench::new();
@@ -39,7 +40,7 @@ fn what_is_mounted_below_stays_with_all_it_holds() {
     assert!(message.contains("app/uploads is mounted below it"), "{message}");
     assert!(planned.result.is_err() && planned.changes.is_empty());
     assert_eq!((bench.read("share/photo").as_deref(), bench.read("app/program").as_deref()), (Some("precious"), Some("x")));
-    // Even where nobody looked before.
+    // The low-level removal refuses too, even without the earlier check.
     let error = host::files::remove::remove(&bench.path("app")).expect_err("refused");
     assert_eq!((error.kind(), bench.read("share/photo").as_deref()), (std::io::ErrorKind::ResourceBusy, Some("precious")));
     unmount(bench.path("app/uploads"), UnmountFlags::empty()).expect("unmounted");

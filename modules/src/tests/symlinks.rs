@@ -1,4 +1,4 @@
-//! Links that other users have placed, as modules meet them.
+//! How modules handle symlinks created by other users.
 
 use crate::tests::bench::Bench;
 use serde_json::json;
@@ -6,7 +6,7 @@ use std::os::unix::fs::{PermissionsExt, lchown, symlink};
 
 const ANN: u32 = 4711;
 
-/// Root's file `secret`, and Ann's link to it in a folder with this mode and owner.
+/// Creates root's file `secret`, and Ann's symlink to it in a directory with this mode and owner.
 fn bench(mode: u32, owner: u32) -> Bench {
     let bench = Bench::new();
     std::fs::create_dir(bench.path("d")).expect("made");
@@ -30,7 +30,8 @@ fn where_anybody_may_place_links_only_ones_own_are_followed() {
     lchown(shared.path("d/l"), Some(0), None).expect("given");
     shared.law(&crate::files::edit::lineinfile::MODULE, line.clone());
     assert_eq!(shared.read("secret").as_deref(), Some("one\ntwo\n"));
-    // As in the kernel, the folder's owner may place them, and so may anybody in a folder that is not shared in this way.
+    // As in the kernel, a symlink is followed if it belongs to the directory's owner, or if the
+    // directory is not both sticky and world-writable.
     for (mode, owner) in [(0o1777, ANN), (0o777, 0), (0o1775, 0)] {
         bench(mode, owner).law(&crate::files::edit::lineinfile::MODULE, line.clone());
     }
@@ -47,7 +48,7 @@ fn who_leads_to_what_is_not_theirs_is_told_or_refused() {
     assert!(warnings[0].contains("which is not theirs"), "{warnings:?}");
     let keys = json!({"user": "root", "path": "/scratch/d/l", "manage_dir": false, "key": "ssh-ed25519 AAAA x"});
     assert!(home.failure(&crate::accounts::authorized_key::MODULE, keys).starts_with("will not follow"));
-    // All below the folder becomes another's, but not what a link in it leads to.
+    // A recursive change affects everything in the directory, but not the targets of symlinks.
     home.law(&crate::files::file::MODULE, json!({"path": "/scratch/d", "state": "directory", "recurse": true, "mode": "0700"}));
     assert!(home.tree().contains(&"secret 644 one\ntwo\n".to_string()));
     lchown(home.path("secret"), Some(ANN), None).expect("given");
@@ -80,7 +81,7 @@ fn nobody_is_given_what_their_links_lead_to() {
         assert!(message.starts_with("will not follow") && message.contains("is a link of"), "{args}: {message}");
     }
     assert_eq!(home.tree(), before);
-    // What is theirs already may become whatever it likes.
+    // The symlink is followed if its owner also owns the target.
     lchown(home.path("root"), Some(ANN), None).expect("given");
     home.law(&crate::files::copy::MODULE, of(json!({"dest": "/scratch/d/f/new", "content": "x"})));
 }

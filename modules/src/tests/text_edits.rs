@@ -1,5 +1,6 @@
-//! What every module keeps that edits a part of a text file: the bytes around its part, whatever their encoding and however their lines
-//! end, and that no value adds a line. A new module of this kind gets a row in [`rows`].
+//! The contract for modules that edit part of a text file: they preserve the surrounding bytes,
+//! whatever the encoding and line endings, and no value can inject a line. Add any new module of
+//! this kind to [`rows`].
 
 use crate::module::Module;
 use crate::tests::bench::{Bench, Chance, merged};
@@ -9,15 +10,15 @@ use serde_json::{Value, json};
 /// A module, and how it adds, changes and removes its part of `/scratch/f`.
 struct Row {
     module: &'static Module,
-    /// What all three have in common.
+    /// The arguments shared by all three steps.
     common: Value,
-    /// One after the other.
+    /// Each step's additional arguments, in order.
     steps: Vec<Value>,
-    /// Lines of other records and comments; `%` stands for letters in any encoding.
+    /// Templates for unrelated records and comments. `%` is replaced with letters in any encoding.
     others: &'static [&'static str],
-    /// Whether the file is as it was after the last step.
+    /// Whether the last step restores the original file.
     returns: bool,
-    /// Arguments whose several lines are what the task declares.
+    /// Arguments that may legitimately contain several lines.
     several: &'static [&'static str],
 }
 
@@ -127,7 +128,7 @@ fn rows() -> Vec<Row> {
         },
         Row {
             returns: false,
-            // Continued by lines that begin with a blank.
+            // These values continue on lines that start with whitespace.
             several: &["baseurl", "description"],
             ..row(
                 &crate::packages::sources::yum_repository::MODULE,
@@ -141,7 +142,7 @@ fn rows() -> Vec<Row> {
 
 trait Random {
     fn word(&mut self) -> Vec<u8>;
-    /// A file of other people's lines.
+    /// Generates a file of unrelated lines.
     fn file(&mut self, others: &[&str], head: &str) -> Vec<u8>;
 }
 
@@ -170,15 +171,16 @@ impl Random for Chance {
     }
 }
 
-/// Whether all lines of the one are in the other, in their order; the last may have got an end.
-fn holds(after: &[u8], before: &[u8]) -> bool {
+/// Whether `after` contains all lines of `before`, in order. The last line may have gained a line
+/// ending.
+fn preserves_lines(after: &[u8], before: &[u8]) -> bool {
     let mut there = after.split_inclusive(|byte| *byte == b'\n');
     before
         .split_inclusive(|byte| *byte == b'\n')
         .all(|line| there.any(|own| own == line || own.strip_prefix(line).is_some_and(|end| end.trim_ascii().is_empty())))
 }
 
-/// What has to be there for the module's part to have a place.
+/// The content that a file must start with for the module's entry to have a place in it.
 fn head(module: &Module) -> &'static str {
     match module.name {
         "ini_file" => "[s]\n",
@@ -204,7 +206,7 @@ fn the_rest_of_a_file_stays_byte_by_byte() {
                 bench.law(row.module, merged(row.common.clone(), step));
                 let after = std::fs::read(bench.path(file)).unwrap_or_default();
                 let shown = || format!("{name} {step}:\n{}\n{}", before.escape_ascii(), after.escape_ascii());
-                assert!(holds(&after, &before), "{}", shown());
+                assert!(preserves_lines(&after, &before), "{}", shown());
             }
             let after = std::fs::read(bench.path(file)).unwrap_or_default();
             let is_back = after.strip_prefix(before.as_slice()).is_some_and(|end| end.trim_ascii().is_empty() && end.len() <= 2);

@@ -1,6 +1,8 @@
-//! What others send or have written is read or refused, whatever it is: nothing panics, hangs, or takes more memory than it sends.
+//! Fuzzes the parsers of untrusted data. They must accept or reject any input without panicking,
+//! hanging or allocating more memory than the input warrants.
 //!
-//! A run tries the same inputs each time. `ENGINE_FUZZ_SECONDS=1800` goes on with new ones for as long.
+//! By default, the inputs are the same on every run. Set `ENGINE_FUZZ_SECONDS=1800` to continue
+//! with new inputs for that long.
 
 use crate::certificates::x509::{certificate, crl, csr, public_key};
 use crate::tests::bench::{Bench, Chance};
@@ -14,7 +16,7 @@ use std::io::{self, Read, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 
-/// A reader, and what it reads.
+/// A parser and its sample inputs.
 struct Target {
     name: &'static str,
     read: fn(&[u8], &mut Bench),
@@ -28,7 +30,7 @@ fn module(bench: &mut Bench, module: &crate::module::Module, args: &serde_json::
     bench.host.finish();
 }
 
-/// A server of ZooKeeper that says one thing, whatever it is asked, again and again, until it has sent 32 MiB.
+/// A fake ZooKeeper server that repeats the same bytes in response to every request, up to 32 MiB.
 struct Server {
     says: Vec<u8>,
     at: usize,
@@ -56,7 +58,7 @@ impl Read for Server {
 }
 
 impl Write for Server {
-    /// An answer carries the number of its request.
+    /// Copies the request ID into the response.
     fn write(&mut self, request: &[u8]) -> io::Result<usize> {
         if let (Some(number), Some(to)) = (request.get(4..8), self.says.get_mut(4..8).filter(|to| to[0] == 0)) {
             to.copy_from_slice(number);
@@ -73,7 +75,8 @@ impl zookeeper::Stream for Server {
     fn begin(&mut self, _: Duration) {}
 }
 
-/// What a server of ZooKeeper answers: a head of the request's number, that of a transaction and a code, and the fields that were asked for.
+/// Builds a ZooKeeper response: a header with request ID, transaction ID and error code, followed
+/// by `fields`.
 fn answer(code: i32, fields: &[u8]) -> Vec<u8> {
     let length = (16 + fields.len()) as u32;
     [&length.to_be_bytes()[..], &[0; 12], &code.to_be_bytes(), fields].concat()
@@ -190,8 +193,9 @@ fn targets() -> Vec<Target> {
     ]
 }
 
-/// Bytes with some of them changed, taken out, doubled, or replaced by what lengths and marks look like.
-fn spoiled(chance: &mut Chance, sample: &[u8]) -> Vec<u8> {
+/// Randomly changes, deletes and duplicates bytes, and inserts bytes that look like lengths or
+/// delimiters.
+fn mutate(chance: &mut Chance, sample: &[u8]) -> Vec<u8> {
     const PIECES: [&[u8]; 16] = [
         b"\0",
         b"\xff",
@@ -224,8 +228,8 @@ fn spoiled(chance: &mut Chance, sample: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// How long this thread has worked: what others do on the machine does not count.
-fn worked() -> Duration {
+/// Returns this thread's CPU time, which other load on the machine does not affect.
+fn thread_cpu_time() -> Duration {
     let time = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
     Duration::new(time.tv_sec.unsigned_abs(), time.tv_nsec as u32)
 }
@@ -239,12 +243,12 @@ fn readers_survive_what_others_send() {
         for target in &targets {
             let mut chance = Chance(seed);
             let sample = &target.samples[chance.below(target.samples.len())];
-            let bytes = spoiled(&mut chance, sample);
-            let began = worked();
+            let bytes = mutate(&mut chance, sample);
+            let began = thread_cpu_time();
             let read = catch_unwind(AssertUnwindSafe(|| (target.read)(&bytes, &mut bench)));
             let shown = || String::from_utf8_lossy(&bytes).into_owned();
             assert!(read.is_ok(), "{}, seed {seed}: panicked at {:?}", target.name, shown());
-            assert!(worked() - began < Duration::from_secs(20), "{}, seed {seed}: {:?} took too long", target.name, shown());
+            assert!(thread_cpu_time() - began < Duration::from_secs(20), "{}, seed {seed}: {:?} took too long", target.name, shown());
         }
         seed += 1;
     }

@@ -1,5 +1,6 @@
-//! Compares the arguments of every module with those that Ansible documents: names, aliases, choices, defaults, types and which
-//! are required. What is meant to differ stands with its reason in `tests/arguments.yaml`.
+//! Compares every module's arguments with Ansible's documentation: names, aliases, choices,
+//! defaults, types and whether they are required. Intentional differences are listed with their
+//! reasons in `tests/arguments.yaml`.
 
 use ::tests::Failure;
 use ::tests::program::{built, repository};
@@ -20,7 +21,8 @@ struct Cli {
     modules: Vec<String>,
 }
 
-/// Why a difference is meant, by `MODULE ARGUMENT what` as it is printed, where `*` stands for anything.
+/// Maps an intentional difference, as printed (`MODULE ARGUMENT what`), to its reason. `*` is a
+/// wildcard.
 type Differences = BTreeMap<String, String>;
 
 fn main() -> ExitCode {
@@ -62,7 +64,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     Ok(fresh.is_empty() && stale.is_empty())
 }
 
-/// Finds the differences that a line of the file means.
+/// Compiles a key of `arguments.yaml` into a regex that matches differences.
 fn pattern(line: &str) -> Result<Regex, regex::Error> {
     Regex::new(&format!("^{}$", regex::escape(line).replace(r"\*", ".*")))
 }
@@ -76,7 +78,7 @@ fn texts(value: &Value) -> BTreeSet<String> {
     list.chain(value.as_object().into_iter().flat_map(|map| map.keys().cloned())).collect()
 }
 
-/// A value as one would write it in a task.
+/// Formats a value as it would be written in a task.
 fn plain(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
@@ -88,7 +90,7 @@ fn plain(value: &Value) -> String {
     }
 }
 
-/// What differs between a module as it is listed and the options documented for it.
+/// Lists the differences between a module's arguments and its documented options.
 fn differences(module: &Value, options: &Value) -> Vec<String> {
     let none = Map::new();
     let options = options.as_object().unwrap_or(&none);
@@ -109,19 +111,19 @@ fn differences(module: &Value, options: &Value) -> Vec<String> {
         };
         let joined = |set: BTreeSet<String>| set.into_iter().collect::<Vec<_>>().join(",");
         if ours["type"].is_null() {
-            // Carried out by the controller: of these only the names are listed.
+            // Modules that run on the controller list only their argument names.
             continue;
         }
         differ("aliases", joined(texts(&ours["aliases"])), joined(texts(&said["aliases"])));
-        let choices = |value: &Value| joined(texts(value).iter().filter(|c| !c.is_empty()).map(|c| truth(c).to_owned()).collect());
+        let choices = |value: &Value| joined(texts(value).iter().filter(|c| !c.is_empty()).map(|c| normalize_bool(c).to_owned()).collect());
         differ("choices", choices(&ours["choices"]), choices(&said["choices"]));
         let default = |value: &Value| match plain(value).as_str() {
             "[]" | "{}" => String::new(),
-            other => truth(other).to_owned(),
+            other => normalize_bool(other).to_owned(),
         };
         differ("default", default(&ours["default"]), default(&said["default"]));
         differ("required", (ours["required"] == true).to_string(), (said["required"] == true).to_string());
-        differ("type", kind(text(&ours["type"])).to_owned(), said["type"].as_str().unwrap_or("str").replace("string", "str"));
+        differ("type", ansible_type_name(text(&ours["type"])).to_owned(), said["type"].as_str().unwrap_or("str").replace("string", "str"));
     }
     for ours in own.iter().filter(|a| !text(&a["name"]).starts_with('_') && !options.contains_key(text(&a["name"]))) {
         let elsewhere = options.values().any(|said| texts(&said["aliases"]).contains(text(&ours["name"])));
@@ -130,8 +132,8 @@ fn differences(module: &Value, options: &Value) -> Vec<String> {
     all
 }
 
-/// A truth value in one of its spellings, anything else as it is.
-fn truth(word: &str) -> &str {
+/// Normalizes the spellings of a boolean and leaves other words unchanged.
+fn normalize_bool(word: &str) -> &str {
     match word {
         "yes" | "True" => "true",
         "no" | "False" => "false",
@@ -139,8 +141,8 @@ fn truth(word: &str) -> &str {
     }
 }
 
-/// A type in Ansible's words.
-fn kind(own: &str) -> &str {
+/// Converts a type name to Ansible's.
+fn ansible_type_name(own: &str) -> &str {
     match own {
         "string" => "str",
         "boolean" => "bool",

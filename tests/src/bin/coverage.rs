@@ -1,7 +1,9 @@
-//! How much of what playbooks use `engine` has itself: the share of tasks whose module is native, and of the arguments they give.
+//! Reports how much real-world playbook usage `engine` supports natively: the share of tasks with a
+//! native module, and with supported arguments.
 //!
-//! Its input is either a table of usage in Markdown, with rows `| # | module | from | tasks |` and `| module | arguments with their
-//! share |`, or a folder of repositories, whose tasks are then counted.
+//! The input is either a Markdown usage table, with rows `| # | module | from | tasks |` and
+//! `| module | arguments with their share |`, or a directory of repositories whose tasks are
+//! counted.
 
 use ::tests::Failure;
 use ::tests::program::built;
@@ -21,14 +23,14 @@ struct Cli {
     at_least: Option<f64>,
 }
 
-/// What is used: tasks by module, and the share of a module's tasks that give an argument.
+/// Usage statistics: the number of tasks per module and per argument.
 #[derive(Debug, Default)]
 struct Usage {
     tasks: BTreeMap<String, f64>,
     arguments: BTreeMap<String, Vec<(String, f64)>>,
-    /// The collection that a table names for a module.
+    /// Each module's collection, according to the table.
     from: BTreeMap<String, String>,
-    /// All tasks, also those whose module the table does not name.
+    /// The total number of tasks, including those whose module is not in the table.
     total: f64,
 }
 
@@ -38,7 +40,7 @@ fn main() -> ExitCode {
 
 fn run(cli: &Cli) -> Result<bool, Failure> {
     let native = native()?;
-    let usage = if cli.input.is_dir() { of_folder(&cli.input)? } else { of_table(&std::fs::read_to_string(&cli.input)?) };
+    let usage = if cli.input.is_dir() { usage_from_directory(&cli.input)? } else { usage_from_table(&std::fs::read_to_string(&cli.input)?) };
     if usage.total == 0.0 {
         return Err(format!("{} names no tasks", cli.input.display()).into());
     }
@@ -66,34 +68,37 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     Ok(cli.at_least.is_none_or(|least| share(own) >= least))
 }
 
-/// What a module is for that engine does not have.
+/// The category of a module that engine lacks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
-    /// Written by those who use it, in `library/` beside a playbook or role: engine runs it there.
+    /// A repository's own module, in `library/` next to a playbook or role. engine runs it from
+    /// there.
     Library,
-    /// For the interfaces of clouds, for Windows, or for devices without a shell: none of it is done on a Linux host.
+    /// A module for cloud APIs, Windows or devices without a shell, none of which acts on a Linux
+    /// host.
     Elsewhere,
     Other,
 }
 
-/// Starts of the names of modules for clouds, Windows and devices, where no collection tells.
-const ELSEWHERE: &str = "ec2 rds elb route53 cloudfront iam s3 aws azure gce gcp google os_ openstack cloudflare digital_ocean vmware win_ \
+/// Name prefixes of modules for clouds, Windows and devices, used if the collection does not
+/// identify them.
+const NON_LINUX_MODULE_PREFIXES: &str = "ec2 rds elb route53 cloudfront iam s3 aws azure gce gcp google os_ openstack cloudflare digital_ocean vmware win_ \
     ios_ nxos_ eos_ junos_ redfish ipmi";
 
-/// Modules that playbooks bring along under names like those of others, by what they begin with.
-const BROUGHT: &str = "kolla_ kayobe_ merge_configs merge_yaml kube ceph_ splunk_api bifrost";
+/// Name prefixes of modules that repositories ship themselves.
+const BUNDLED_MODULE_PREFIXES: &str = "kolla_ kayobe_ merge_configs merge_yaml kube ceph_ splunk_api bifrost";
 
-/// Collections of the same.
-const COLLECTIONS: &str = "amazon.aws community.aws azure. google.cloud ansible.windows community.windows microsoft. cisco. arista. \
+/// Name prefixes of collections for clouds, Windows and devices.
+const NON_LINUX_COLLECTIONS: &str = "amazon.aws community.aws azure. google.cloud ansible.windows community.windows microsoft. cisco. arista. \
     junipernetworks. vyos. f5networks. openstack.cloud awx.awx community.vmware";
 
 fn kind_of(module: &str, usage: &Usage) -> Kind {
     let begins = |list: &str, name: &str| list.split_whitespace().any(|start| name.starts_with(start));
     let from = usage.from.get(module).map_or(module, String::as_str);
-    if begins(COLLECTIONS, from) {
+    if begins(NON_LINUX_COLLECTIONS, from) {
         return Kind::Elsewhere;
     }
-    match (begins(BROUGHT, short(module)), begins(ELSEWHERE, short(module))) {
+    match (begins(BUNDLED_MODULE_PREFIXES, short(module)), begins(NON_LINUX_MODULE_PREFIXES, short(module))) {
         (true, _) => Kind::Library,
         (false, true) => Kind::Elsewhere,
         (false, false) => Kind::Other,
@@ -104,11 +109,12 @@ fn short(module: &str) -> &str {
     module.rsplit('.').next().unwrap_or(module)
 }
 
-/// What engine has itself: by their names, modules with the collection that they belong to, and their arguments.
+/// engine's native modules by name, each with its collection and arguments.
 type Native = BTreeMap<String, Vec<(String, BTreeSet<String>)>>;
 
-/// The arguments of a module that engine has. One of somebody else's collection is another one, whatever its name; those of Ansible's own
-/// moved from one collection to another, each under its name.
+/// Returns the arguments of a native module. A module from a third-party collection is a different
+/// module even if its name matches, but Ansible's own modules keep their names when they move
+/// between collections.
 fn arguments_of<'n>(module: &str, native: &'n Native) -> Option<&'n BTreeSet<String>> {
     let space = |name: &str| name.split('.').next().unwrap_or_default().to_owned();
     let is_other = ["ansible.controller", "ansible.platform", "community.zabbix"].iter().any(|other| module.starts_with(other));
@@ -133,11 +139,12 @@ fn native() -> Result<Native, Failure> {
     Ok(all)
 }
 
-/// The arguments that native modules do not have, with how many tasks give them; the most used first.
+/// Lists the arguments that native modules lack, with the number of tasks that use each, most used
+/// first.
 fn refused(usage: &Usage, native: &Native) -> Vec<(String, String, f64)> {
     let mut all = Vec::new();
     for (module, arguments) in &usage.arguments {
-        // Those that take any name have none to refuse.
+        // Skip modules that accept any argument name.
         let lists = |known: &&BTreeSet<String>| !known.is_empty() && !["set_fact", "add_host"].contains(&short(module));
         let Some(known) = arguments_of(module, native).filter(lists) else { continue };
         for (argument, tasks) in arguments.iter().filter(|(argument, _)| !known.contains(argument)) {
@@ -148,8 +155,8 @@ fn refused(usage: &Usage, native: &Native) -> Vec<(String, String, f64)> {
     all
 }
 
-/// Reads a table of usage.
-fn of_table(text: &str) -> Usage {
+/// Parses a usage table.
+fn usage_from_table(text: &str) -> Usage {
     let mut usage = Usage::default();
     for line in text.lines() {
         // `… repositories with tasks, 46813 tasks (…`
@@ -161,7 +168,7 @@ fn of_table(text: &str) -> Usage {
         let cells: Vec<&str> = line.trim().trim_matches('|').split('|').map(str::trim).collect();
         match cells[..] {
             [rank, module, from, tasks, ..] if rank.parse::<u32>().is_ok() && cells.len() == 8 => {
-                // Later tables have numbers too, but not of tasks.
+                // Later tables also contain numbers, but not task counts.
                 if let Ok(tasks) = tasks.parse::<f64>()
                     && rank.parse::<usize>().is_ok_and(|rank| rank == usage.tasks.len() + 1)
                     && usage.arguments.is_empty()
@@ -184,21 +191,21 @@ fn of_table(text: &str) -> Usage {
     usage
 }
 
-/// Counts the tasks of all task files and playbooks below a folder.
-/// Folders whose files are no playbooks that anybody runs on hosts, or copies of others' that are.
-const ASIDE: [&str; 9] = ["molecule", "tests", "test", "docs", "doc", "vendor", "node_modules", "ci", "zuul.d"];
+/// Directories to skip, because they hold either playbooks that are not run on real hosts or copies
+/// of other projects' playbooks.
+const SKIPPED_DIRECTORIES: [&str; 9] = ["molecule", "tests", "test", "docs", "doc", "vendor", "node_modules", "ci", "zuul.d"];
 
-fn of_folder(folder: &Path) -> Result<Usage, Failure> {
+fn usage_from_directory(folder: &Path) -> Result<Usage, Failure> {
     let (mut usage, mut seen) = (Usage::default(), BTreeSet::new());
     let mut pending = vec![folder.to_owned()];
     while let Some(path) = pending.pop() {
         if path.is_dir() {
             let names = std::fs::read_dir(&path)?.flatten().map(|entry| entry.path());
             let name = |p: &PathBuf| p.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            let is_hidden = |p: &PathBuf| name(p).starts_with('.') || ASIDE.contains(&name(p).as_str());
+            let is_hidden = |p: &PathBuf| name(p).starts_with('.') || SKIPPED_DIRECTORIES.contains(&name(p).as_str());
             pending.extend(names.filter(|p| !p.is_symlink() && !is_hidden(p)));
         } else if path.extension().is_some_and(|ending| ending == "yml" || ending == "yaml") {
-            // What is no YAML, or holds other tags, is no playbook to count.
+            // Files that are not YAML, or that use custom tags, are not counted.
             let text = std::fs::read_to_string(&path).unwrap_or_default();
             if !seen.insert(text.clone()) {
                 continue;
@@ -249,7 +256,7 @@ mod tests {
         let table = "2 repositories with tasks, 200 tasks (3 of them handlers)\n\n| # | module | from | tasks | % | c | e | r |\n\
                      | 1 | file | core | 100 | 50 | 50 | 9 | 8 |\n| 2 | odd | | 50 | 25 | 75 | 9 | 8 |\n\n| module | arguments |\n|---|---|\n\
                      | file | path 90.0%, mode 50.0%, whim 2.0% |\n";
-        let usage = of_table(table);
+        let usage = usage_from_table(table);
         assert_eq!((usage.total, usage.tasks["file"], usage.tasks["odd"]), (200.0, 100.0, 50.0));
         let kind = |module: &str| kind_of(module, &usage);
         assert_eq!(
@@ -264,7 +271,7 @@ mod tests {
         let text = "- hosts: all\n  tasks:\n  - name: x\n    ansible.builtin.file: {path: /x, whim: 1}\n    when: y\n  - block:\n    - odd: z\n\
                     - ansible.builtin.import_playbook: other.yml\n";
         std::fs::write(folder.path().join("site.yml"), text).unwrap();
-        let usage = of_folder(folder.path()).unwrap();
+        let usage = usage_from_directory(folder.path()).unwrap();
         assert_eq!((usage.total, usage.tasks["ansible.builtin.file"], usage.tasks["odd"]), (2.0, 1.0, 1.0));
         assert_eq!(refused(&usage, &native).len(), 1);
         assert!(arguments_of("awx.awx.file", &native).is_none() && arguments_of("file", &native).is_some());

@@ -1,4 +1,4 @@
-//! What connections cost: by their number, and by how far away hosts are.
+//! Connection benchmarks: how cost grows with the number of hosts and with latency.
 
 pub(super) mod contact;
 pub(super) mod link;

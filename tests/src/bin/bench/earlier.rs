@@ -1,5 +1,6 @@
-//! This build against an earlier one. They differ by less than the machine's speed does from one minute to the next, so each figure is the
-//! median ratio of pairs of runs, in which each goes first by turns.
+//! Compares this build with an earlier one. The difference is smaller than the machine's variation
+//! from minute to minute, so each result is the median ratio over pairs of runs, and the builds
+//! alternate in going first.
 
 use crate::connections::scale;
 use crate::fleet;
@@ -11,13 +12,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 const NAMES: [&str; 2] = ["earlier", "now"];
-/// How many hosts get the usual tasks, and how many are planned for.
+/// The number of hosts for the standard tasks, and for the large plan.
 const HOSTS: usize = 4;
 const FLEET: usize = 1500;
-/// Agents end after `engine` does. The next run is not to pay for that.
+/// Agents exit after `engine` does. The pause keeps that cost out of the next run.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Times the usual tasks and a plan for a fleet. Short runs vary most, and get most pairs.
+/// Times the standard tasks and a plan for a fleet. Short runs vary the most, so they get the most
+/// pairs.
 pub(super) fn measure(earlier: &Path, rounds: usize) -> Result<Vec<Row>, Failure> {
     let earlier = earlier.canonicalize().map_err(|error| format!("{}: {error}", earlier.display()))?;
     let programs = [earlier, built("engine")];
@@ -28,7 +30,7 @@ pub(super) fn measure(earlier: &Path, rounds: usize) -> Result<Vec<Row>, Failure
 
 fn applies(programs: &[PathBuf; 2], rounds: usize) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start_with(HOSTS, &usual::PYTHON)?;
-    // Each keeps its own connections.
+    // Separate home directories give each build its own connections.
     let homes = NAMES.map(|name| hosts.folder().join(name));
     homes.iter().try_for_each(std::fs::create_dir_all)?;
     let ways = programs.each_ref().map(|program| usual::engines(&hosts, program));
@@ -41,7 +43,7 @@ fn applies(programs: &[PathBuf; 2], rounds: usize) -> Result<Vec<Row>, Failure> 
         hosts.reset()?;
         apply(kept, which, false)
     })?;
-    // Both agents have to be on the hosts.
+    // Install both builds' agents on the hosts.
     (0..2).try_for_each(|which| apply(kept, which, true).map(drop))?;
     let again = pairs("again", rounds * 30, |which| apply(kept, which, true))?;
     let connecting = pairs("again, connecting anew", rounds * 10, |which| apply(anew, which, true))?;
@@ -57,13 +59,14 @@ fn plans(programs: &[PathBuf; 2], rounds: usize) -> Result<Row, Failure> {
     Ok(pairs(&format!("plan for {FLEET} hosts"), rounds * 2, plan)?.row("memory"))
 }
 
-/// What the earlier program and this one took in each pair of runs: seconds, and one more figure.
+/// Measurements of the earlier and the current build for each pair of runs: seconds and a second
+/// metric.
 struct Pairs {
     what: String,
     taken: Vec<[[f64; 2]; 2]>,
 }
 
-/// Runs so many pairs. `run` gets 0 for the earlier program, and 1 for this one.
+/// Runs `count` pairs. `run` receives 0 for the earlier build and 1 for the current one.
 fn pairs(what: &str, count: usize, run: impl Fn(usize) -> Result<[f64; 2], Failure>) -> Result<Pairs, Failure> {
     let mut taken = vec![[[0.0; 2]; 2]; count];
     for (number, pair) in taken.iter_mut().enumerate() {
@@ -76,7 +79,7 @@ fn pairs(what: &str, count: usize, run: impl Fn(usize) -> Result<[f64; 2], Failu
 }
 
 impl Pairs {
-    /// The row of the table; `other` names the second figure.
+    /// Builds the table row; `other` names the second metric.
     fn row(self, other: &str) -> Row {
         let seconds = |which: usize| median(self.taken.iter().map(|pair| pair[which][0]).collect());
         let ratio = |figure: usize| median(self.taken.iter().map(|[earlier, now]| now[figure] / earlier[figure]).collect());

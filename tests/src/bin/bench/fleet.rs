@@ -1,4 +1,5 @@
-//! Hosts that only answer: each connection to a socket is one, and finds nearly everything as tasks want it.
+//! Simulated hosts: each connection to a socket is one host, which reports almost every task as
+//! unchanged.
 
 pub(super) mod logins;
 
@@ -11,10 +12,10 @@ use std::path::Path;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 
-/// Hosts whose files lie there have an older version of what templates make.
+/// Templates whose path contains this string are reported as out of date.
 pub(super) const BEHIND: &str = "/r0/";
 
-/// Answers at a socket for as long as this process lives, in a thread of its own.
+/// Simulates hosts on a socket, in a background thread, until the process exits.
 pub(super) fn listen(path: &Path) -> Result<(), Failure> {
     serve(path, |stream| {
         let (input, output) = stream.into_split();
@@ -22,7 +23,7 @@ pub(super) fn listen(path: &Path) -> Result<(), Failure> {
     })
 }
 
-/// Gives every connection to a socket to somebody who serves it.
+/// Accepts connections on a socket and spawns `served` for each one.
 fn serve<S: Future<Output = io::Result<()>> + Send + 'static>(
     path: &Path,
     served: impl Fn(UnixStream) -> S + Send + 'static,
@@ -30,13 +31,13 @@ fn serve<S: Future<Output = io::Result<()>> + Send + 'static>(
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
     let listener = std::os::unix::net::UnixListener::bind(path)?;
     listener.set_nonblocking(true)?;
-    // Very many come at once.
+    // Use a large backlog, because many connections arrive at once.
     rustix::net::listen(&listener, 4096)?;
     let listener = runtime.block_on(async { UnixListener::from_std(listener) })?;
     std::thread::spawn(move || {
         runtime.block_on(async move {
             while let Ok((stream, _)) = listener.accept().await {
-                // Whoever connects hears why it ends, if it ends early.
+                // Errors are ignored here, because the client notices a connection that ends early.
                 tokio::spawn(served(stream));
             }
         });
@@ -61,15 +62,15 @@ async fn host(input: impl AsyncRead + Unpin, mut output: impl AsyncWrite + Unpin
         bytes.resize(length as usize, 0);
         input.read_exact(&mut bytes).await?;
         match wire::decode(&bytes)? {
-            ToAgent::Run(request) => output.write_all(&wire::encode(&FromAgent::Done(planned(&request)))?).await?,
+            ToAgent::Run(request) => output.write_all(&wire::encode(&FromAgent::Done(simulate_response(&request)))?).await?,
             ToAgent::Beat | ToAgent::Hold => {}
             _ => return Ok(()),
         }
     }
 }
 
-/// What a host says to a task.
-fn planned(request: &Request) -> Response {
+/// Returns a simulated host's response to a task.
+fn simulate_response(request: &Request) -> Response {
     let path = ["path", "dest"].iter().find_map(|name| request.args.get(*name)).cloned().unwrap_or(Value::Null);
     let mut returns = Map::default();
     match request.module.as_str() {

@@ -1,4 +1,4 @@
-//! Copied folders of very many small files: whether time and memory grow no faster than the files.
+//! Copies directories of many small files, to check that time and memory scale linearly.
 
 use super::Failure;
 use super::report::{Goal, Row, note};
@@ -8,25 +8,26 @@ use std::time::Instant;
 use tests::Hosts;
 use tests::program::built;
 
-/// What the most files may take for a plan: seconds, and MiB on the host.
-const PLAN: (f64, f64) = (60.0, 300.0);
-/// How many times as long each file may take there as in the smallest folder.
+/// Limits for planning the largest directory: seconds, and MiB on the host.
+const PLAN_LIMITS: (f64, f64) = (60.0, 300.0);
+/// How much the time per file may grow compared with the smallest directory.
 const GROWTH: Goal = Goal::AtMost(1.5);
-/// How many files the smallest folder has.
-const LEAST: usize = 2000;
-/// Larger folders are only planned: to apply them takes as long as the disk needs to keep each file for good.
-const APPLIED: usize = 20_000;
+/// The number of files in the smallest directory.
+const MIN_FILES: usize = 2000;
+/// Larger directories are only planned, because applying them is dominated by syncing each file to
+/// disk.
+const MAX_APPLIED_FILES: usize = 20_000;
 
-/// Writes down again and again how much memory agents on a host have taken at most.
-const WATCH: &str = "echo $$ >/run/watch.pid; while sleep 0.1; do for one in /proc/[0-9]*; do case $(readlink $one/exe) in */agent-*) \
+/// A script that repeatedly logs the peak memory of the agents on a host.
+const MEMORY_WATCH_SCRIPT: &str = "echo $$ >/run/watch.pid; while sleep 0.1; do for one in /proc/[0-9]*; do case $(readlink $one/exe) in */agent-*) \
                      sed -n s/^VmHWM:[^0-9]*//p $one/status;; esac; done; done >/run/agent-memory 2>/dev/null";
 
-/// Plans the copies of folders with up to `most` files on one host, and applies the smaller ones twice.
+/// Plans copying directories of up to `most` files to one host, and applies the smaller ones twice.
 pub(super) fn measure(most: usize) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start(1)?;
     let folder = tempfile::tempdir()?;
     let (mut rows, mut least) = (Vec::new(), None);
-    let counts = std::iter::successors(Some(LEAST), |count| Some(count * 10)).take_while(|count| *count < most).chain([most]);
+    let counts = std::iter::successors(Some(MIN_FILES), |count| Some(count * 10)).take_while(|count| *count < most).chain([most]);
     for count in counts {
         let tree = folder.path().join(count.to_string());
         for file in 0..count {
@@ -41,19 +42,19 @@ pub(super) fn measure(most: usize) -> Result<Vec<Row>, Failure> {
         std::fs::write(&playbook, format!("- hosts: all\n  gather_facts: false\n  tasks:\n{task}"))?;
         let mut row = Row::new(format!("{count} files"));
         let runs: [(&str, &[&str]); 3] = [("plan", &["plan"]), ("apply", &["apply", "--yes"]), ("again", &["apply", "--yes"])];
-        let runs = if count > APPLIED { &runs[..1] } else { &runs };
+        let runs = if count > MAX_APPLIED_FILES { &runs[..1] } else { &runs };
         for (what, verb) in runs {
             let (seconds, work, here) = run(&hosts, verb, &playbook, folder.path())?;
             note(&format!("{count} files"), what, seconds);
             let is_plan = *what == "plan";
-            let longest = (is_plan && count == most).then_some(Goal::AtMost(PLAN.0));
+            let longest = (is_plan && count == most).then_some(Goal::AtMost(PLAN_LIMITS.0));
             row = row.figure(*what, seconds, "s", longest);
             let there = memory(&hosts)?;
             if is_plan {
                 let least = least.get_or_insert(work / count as f64);
                 row = row.figure("plan, of the least by file", work / count as f64 / *least, "x", Some(GROWTH));
                 row = row.figure("memory here", here, "MiB", None);
-                row = row.figure("memory there", there, "MiB", (count == most).then_some(Goal::AtMost(PLAN.1)));
+                row = row.figure("memory there", there, "MiB", (count == most).then_some(Goal::AtMost(PLAN_LIMITS.1)));
             }
         }
         rows.push(row);
@@ -62,9 +63,10 @@ pub(super) fn measure(most: usize) -> Result<Vec<Row>, Failure> {
     Ok(rows)
 }
 
-/// Runs the program: the seconds that pass, those of processors here and there, and the most memory that it takes here, in MiB.
+/// Runs `engine` and returns the elapsed seconds, the CPU seconds of controller and host, and the
+/// controller's peak memory in MiB.
 fn run(hosts: &Hosts, verb: &[&str], playbook: &Path, home: &Path) -> Result<(f64, f64, f64), Failure> {
-    hosts.sh(0, &format!("nohup sh -c '{WATCH}' >/dev/null 2>&1 &"));
+    hosts.sh(0, &format!("nohup sh -c '{MEMORY_WATCH_SCRIPT}' >/dev/null 2>&1 &"));
     let (start, before) = (Instant::now(), hosts.worked());
     let mut command = Command::new("/usr/bin/time");
     command.args(["-f", "%U %S %M measured"]).arg(built("engine")).args(verb).arg("-i").arg(hosts.folder().join("inventory.yaml"));
@@ -79,7 +81,7 @@ fn run(hosts: &Hosts, verb: &[&str], playbook: &Path, home: &Path) -> Result<(f6
     Ok((start.elapsed().as_secs_f64(), user + system + (hosts.worked() - before).as_secs_f64(), kib / 1024.0))
 }
 
-/// The most memory that an agent on the host has taken in the last run, in MiB.
+/// Returns the peak memory of any agent on the host during the last run, in MiB.
 fn memory(hosts: &Hosts) -> Result<f64, Failure> {
     let kib = hosts.sh(0, "kill $(cat /run/watch.pid); sort -n /run/agent-memory | tail -n 1 | cut -d' ' -f1");
     Ok(kib.trim().parse::<f64>()? / 1024.0)

@@ -1,6 +1,7 @@
-//! Installing roles and collections from a Galaxy server on this machine, against ansible-galaxy.
+//! Times installing roles and collections from a local Galaxy server, compared with ansible-galaxy.
 //!
-//! The server answers as Galaxy's API does, version 3 for collections and version 1 for roles, as far as the two programs ask.
+//! The server implements only the parts of the Galaxy API that the two programs use: v3 for
+//! collections and v1 for roles.
 
 use super::Failure;
 use super::report::{Goal, Row, median, note};
@@ -15,12 +16,12 @@ use std::sync::Arc;
 use std::time::Instant;
 use tests::program::built;
 
-/// How many times faster than ansible-galaxy an installation must be.
-const RATIO: Goal = Goal::AtLeast(10.0);
-/// How many seconds it may take by the lock file and the cache.
-const AGAIN: Goal = Goal::AtMost(0.2);
+/// The required speedup over ansible-galaxy.
+const MIN_SPEEDUP: Goal = Goal::AtLeast(10.0);
+/// The time limit, in seconds, for reinstalling from the lock file and the cache.
+const MAX_REINSTALL_SECONDS: Goal = Goal::AtMost(0.2);
 
-/// Answers by their paths; those of roles with the role's name behind.
+/// Response bodies by path. For a role lookup, the key ends with the role's name.
 type Site = HashMap<String, Vec<u8>>;
 
 pub(super) fn measure(count: usize, rounds: usize, peer: &Path) -> Result<Vec<Row>, Failure> {
@@ -33,7 +34,7 @@ pub(super) fn measure(count: usize, rounds: usize, peer: &Path) -> Result<Vec<Ro
     std::thread::spawn(move || {
         for stream in listener.incoming().flatten() {
             let site = site.clone();
-            // A client that goes away early is its own business.
+            // Ignore errors from clients that disconnect early.
             std::thread::spawn(move || drop(answer(stream, &site)));
         }
     });
@@ -54,11 +55,11 @@ pub(super) fn measure(count: usize, rounds: usize, peer: &Path) -> Result<Vec<Ro
     }
     let (own, again, theirs) = (median(own), median(again), median(theirs));
     let first = Row::new(format!("{} roles and collections", 2 * count)).figure("engine", own, "s", None);
-    let first = first.figure("ansible-galaxy", theirs, "s", None).figure("engine is faster", theirs / own, "x", Some(RATIO));
-    Ok(vec![first, Row::new("the same by the lock file and the cache").figure("engine", again, "s", Some(AGAIN))])
+    let first = first.figure("ansible-galaxy", theirs, "s", None).figure("engine is faster", theirs / own, "x", Some(MIN_SPEEDUP));
+    Ok(vec![first, Row::new("the same by the lock file and the cache").figure("engine", again, "s", Some(MAX_REINSTALL_SECONDS))])
 }
 
-/// Seconds that a program takes in a folder that is also its home.
+/// Times a program in seconds, with `home` as its working and home directory.
 fn seconds(program: &Path, args: &[&str], home: &Path) -> Result<f64, Failure> {
     let mut command = Command::new(program);
     command.args(args).current_dir(home).env("HOME", home).env_remove("XDG_CACHE_HOME").stdin(Stdio::null());
@@ -70,7 +71,7 @@ fn seconds(program: &Path, args: &[&str], home: &Path) -> Result<f64, Failure> {
     Ok(started.elapsed().as_secs_f64())
 }
 
-/// What the server has, and the requirements that name all of it.
+/// Builds the server's content and a requirements file that lists all of it.
 fn site(folder: &Path, count: usize, base: &str) -> Result<(Site, String), Failure> {
     let mut site = Site::new();
     let mut add = |path: String, json: &Json| site.insert(path, json.to_string().into_bytes());
@@ -92,7 +93,7 @@ fn site(folder: &Path, count: usize, base: &str) -> Result<(Site, String), Failu
             &json!({ "count": 1, "next": null, "results": [{ "id": number + 1, "name": format!("role{number}"), "github_user": "x", "github_repo": "y" }] }),
         );
         add(
-            // ansible-galaxy takes the number 0 for none.
+            // ansible-galaxy treats the ID 0 as missing.
             format!("/api/v1/roles/{}/versions/", number + 1),
             &json!({ "next": null, "next_link": null, "results": [{ "name": "1.0.0", "download_url": source }] }),
         );

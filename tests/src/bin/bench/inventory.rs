@@ -1,4 +1,4 @@
-//! Large inventories: how long they take to read, against ansible-inventory.
+//! Times loading large inventories, compared with ansible-inventory.
 
 use super::Failure;
 use super::report::{Goal, Row, median};
@@ -8,9 +8,9 @@ use std::time::Instant;
 use tests::inventories;
 use tests::program::built;
 
-/// How many times faster than ansible-inventory an inventory must be read.
-const RATIO: Goal = Goal::AtLeast(20.0);
-/// How many times as long twice as many hosts may take.
+/// The required speedup over ansible-inventory.
+const MIN_SPEEDUP: Goal = Goal::AtLeast(20.0);
+/// How much the time may grow with twice as many hosts.
 const GROWTH: Goal = Goal::AtMost(2.6);
 
 pub(super) fn measure(hosts: usize, peer: &Path, rounds: usize) -> Result<Vec<Row>, Failure> {
@@ -23,7 +23,7 @@ pub(super) fn measure(hosts: usize, peer: &Path, rounds: usize) -> Result<Vec<Ro
         let own = seconds(&built("engine"), &["inventory", "-i", &path], rounds.max(3))?;
         let theirs = seconds(peer, &["--list", "-i", &path], rounds)?;
         let row = Row::new(format!("{hosts} hosts")).figure("engine", own, "s", None).figure("ansible-inventory", theirs, "s", None);
-        let row = row.figure("engine is faster", theirs / own, "x", half.map(|_| RATIO));
+        let row = row.figure("engine is faster", theirs / own, "x", half.map(|_| MIN_SPEEDUP));
         rows.push(match half.replace(own) {
             Some(half) => row.figure("as long as half", own / half, "x", Some(GROWTH)),
             None => row,
@@ -32,7 +32,7 @@ pub(super) fn measure(hosts: usize, peer: &Path, rounds: usize) -> Result<Vec<Ro
     Ok(rows)
 }
 
-/// Seconds that a program takes; what it prints is thrown away.
+/// Returns a program's median run time in seconds, discarding its output.
 fn seconds(program: &Path, args: &[&str], rounds: usize) -> Result<f64, Failure> {
     let mut times = Vec::new();
     for _ in 0..rounds {

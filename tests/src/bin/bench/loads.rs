@@ -1,4 +1,4 @@
-//! Much of one kind: small files by a loop, a directory, one large file, tasks that are skipped, files that are included.
+//! Bulk workloads: small files in a loop, a directory, one large file, skipped tasks and includes.
 
 use super::peers::mitogen;
 use super::report::{Goal, Row, median, note};
@@ -9,17 +9,18 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-/// What ssh alone can do as well.
+/// The workload that is also timed with plain ssh.
 const LARGE: &str = "MiB in one file";
 
-/// What there is much of, and how much.
+/// Each workload's description and full size.
 const LOADS: [(&str, usize); 5] =
     [("small files by a loop", 1000), ("files of a directory", 5000), (LARGE, 1024), ("skipped tasks", 100), ("included files", 1000)];
 
-/// How many times as long as engine each peer must take, and for one large file: ssh alone is but nine times as fast there.
+/// The required speedup over each peer, in general and for the large file, for which even plain ssh
+/// is only nine times as fast.
 const PEERS: [(&str, [f64; 2]); 2] = [("ansible-core", [20.0, 6.0]), ("mitogen", [5.0, 5.0])];
 
-/// Times each load, a part of it, on one host.
+/// Times each workload on one host, with its size divided by `part`.
 pub(super) fn measure(part: usize, rounds: usize, programs: &Path) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start_with(1, &["python3"])?;
     let folder = tempfile::tempdir()?;
@@ -40,7 +41,7 @@ pub(super) fn measure(part: usize, rounds: usize, programs: &Path) -> Result<Vec
             command.arg("-i").arg(hosts.folder().join("inventory.yaml")).arg(&playbook);
         }
         if *what == LARGE {
-            // The least that a file of this size can take over ssh.
+            // Plain ssh gives the lower bound for a file of this size.
             let mut ssh = Command::new("sh");
             let line = format!("exec ssh -F {} node-0 'cat >/srv/large' <{}/large", hosts.ssh_config().display(), folder.path().display());
             ssh.args(["-c", &line]);
@@ -79,7 +80,7 @@ pub(super) fn measure(part: usize, rounds: usize, programs: &Path) -> Result<Vec
     Ok(rows)
 }
 
-/// The playbook of a load; what it needs of files is written beside it.
+/// Returns a workload's playbook and writes the files that it needs to `folder`.
 fn load(number: usize, count: usize, folder: &Path) -> Result<String, Failure> {
     let head = "- hosts: all\n  gather_facts: false\n  tasks:\n";
     let each = format!("      loop: \"{{{{ range({count}) | list }}}}\"\n");
@@ -94,7 +95,7 @@ fn load(number: usize, count: usize, folder: &Path) -> Result<String, Failure> {
             format!("{head}    - copy: {{src: {}/tree, dest: /srv/}}\n", folder.display())
         }
         2 => {
-            // What no compression makes small.
+            // Incompressible data.
             let mut file = std::fs::File::create(folder.join("large"))?;
             let mut state = 0x9E37_79B9_7F4A_7C15_u64;
             for _ in 0..count {

@@ -1,4 +1,5 @@
-//! Times engine, ansible-core, mitogen and pyinfra at the same work on the same fresh hosts, and prints the ratios.
+//! Times engine, ansible-core, Mitogen and pyinfra on the same work and the same fresh hosts, and
+//! prints the ratios.
 
 mod connections;
 mod earlier;
@@ -129,7 +130,7 @@ fn main() -> ExitCode {
     ::tests::verdict(run(&Cli::parse()))
 }
 
-/// Whether all goals were met.
+/// Runs the selected benchmark and returns whether all goals were met.
 fn run(cli: &Cli) -> Result<bool, Failure> {
     let rows = match &cli.other {
         None => usual::measure(cli.hosts, cli.rounds, &cli.against, &peers::installed()?),
@@ -150,7 +151,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
         Some(Other::Workers { hosts, workers }) => workers::measure(*hosts, *workers, cli.rounds),
         Some(Other::Fleet { socket, logins }) => {
             if *logins { fleet::logins::listen(socket) } else { fleet::listen(socket) }?;
-            // Until it is killed.
+            // Serve until killed.
             loop {
                 std::thread::park();
             }

@@ -1,5 +1,5 @@
-//! Packages that are new to a host: what a plan and an apply take beside apt-get itself, asked for all of them at once, and
-//! beside the check mode of ansible-core.
+//! Times planning and installing new packages, compared with a single `apt-get` call and with
+//! ansible-core's check mode.
 
 use super::Failure;
 use super::report::{Cost, Goal, Row, median, note};
@@ -9,18 +9,19 @@ use std::time::Instant;
 use tests::Hosts;
 use tests::program::built;
 
-/// How many packages tasks ask for; each needs one more.
+/// The number of packages that the tasks request. Each has one dependency.
 const COUNT: usize = 20;
-/// How often in each round both apt-get and the engine run. One install differs from the next by as much as the goal allows in all.
+/// Pairs of `apt-get` and engine runs per round. Several are needed, because installs vary by as
+/// much as the goal's entire margin.
 const PAIRS: usize = 4;
-/// How many times as long as `apt-get` a plan and an apply may take.
+/// The goals for plan and apply times, relative to `apt-get`.
 const PLAN: Goal = Goal::AtMost(2.0);
 const APPLY: Goal = Goal::AtMost(1.2);
-/// How many times as long as a plan ansible-core must take.
+/// The required speedup of a plan over ansible-core's check mode.
 const CHECK: Goal = Goal::AtLeast(20.0);
 
-/// Makes a repository of packages that bring many small files, as usual ones do. These go into memory: on a disk, how long it takes to make
-/// them varies by more than all that is compared here.
+/// Creates a repository of packages with many small files, like typical packages. The files are
+/// installed to tmpfs, because disk timing varies by more than the differences being measured.
 const REPOSITORY: &str = r#"set -e; mkdir -p /srv/repository /opt/bench; mount -t tmpfs tmpfs /opt/bench; cd "$(mktemp -d)"
 for name in $(seq COUNT); do for part in "" -common; do
   package=bench-$name$part; mkdir -p $package/DEBIAN $package/opt/bench/$package
@@ -34,11 +35,13 @@ for deb in *.deb; do dpkg-deb -f $deb; echo "Filename: ./$deb"; echo "Size: $(st
 echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.list
 apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 update"#;
 
-/// Takes the packages away, and brings apt's cache up to date with that: else whoever comes next would pay for it.
+/// Removes the packages and rebuilds apt's cache, so that the next run does not pay for the
+/// rebuild.
 const RESET: &str = r#"set -e; there=$(dpkg-query -W -f '${Package}\n' | sed -n '/^bench-/p')
 [ -z "$there" ] || dpkg --purge $there >/dev/null; apt-cache gencaches >/dev/null"#;
 
-/// Times plans and applies of the packages, by a loop, by a task each and by one task, against one `apt-get` and the `ansible-playbook` in `programs`.
+/// Times plans and applies of the packages as a loop, as one task each and as a single task,
+/// compared with one `apt-get` call and the `ansible-playbook` in `programs`.
 pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start_with(1, &["python3", "python3-apt"])?;
     copy_lists(&Hosts::start(1)?, &hosts)?;
@@ -88,7 +91,7 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
         let row = Row::new(format!("{COUNT} packages by {what}")).figure("plan", own(&plans), "s", None);
         let row = row.figure("of apt's simulation", by_time(&plans), "x", Some(PLAN));
         let row = row.figure("plan by work", by_work(&plans), "x", Some(PLAN));
-        // For one task, ansible-core asks apt only once too.
+        // For a single task, ansible-core also calls apt only once.
         let check = (what != "one task").then_some(CHECK);
         let row = row.figure("ansible-core, of plan", checked / own(&plans), "x", check).figure("apply", own(&applies), "s", None);
         // An apply runs apt-get once for each task or item, so only one task can keep up with a single apt-get.
@@ -99,7 +102,8 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
     Ok(rows)
 }
 
-/// Runs apt's command and the engine's right after each other, the one at `first` before the other, and each on a host in the same state.
+/// Runs apt's command and engine's back to back, starting with index `first`, and resets the host
+/// after each.
 fn pair(hosts: &Hosts, (what, names): (&str, [&str; 2]), commands: [Command; 2], first: usize, home: &Path) -> Result<[Cost; 2], Failure> {
     let mut costs = [Cost::default(); 2];
     let mut turns: Vec<_> = commands.into_iter().zip(names).zip(&mut costs).collect();
@@ -112,7 +116,8 @@ fn pair(hosts: &Hosts, (what, names): (&str, [&str; 2]), commands: [Command; 2],
     Ok(costs)
 }
 
-/// Gives a host Debian's package lists, which only those without further packages have. Most of apt's time goes into reading them.
+/// Copies Debian's package lists, which only hosts without extra packages have. apt spends most of
+/// its time reading them.
 fn copy_lists(from: &Hosts, to: &Hosts) -> Result<(), Failure> {
     let [from, to] = [from, to].map(|hosts| hosts.root(0).join("var/lib/apt/lists"));
     match Command::new("cp").arg("-aT").args([from, to]).status()?.success() {
@@ -121,7 +126,7 @@ fn copy_lists(from: &Hosts, to: &Hosts) -> Result<(), Failure> {
     }
 }
 
-/// What a command takes.
+/// Runs a command and returns its cost.
 fn run(hosts: &Hosts, mut command: Command, home: &Path) -> Result<Cost, Failure> {
     let (start, before) = (Instant::now(), hosts.worked());
     let output = command.env("HOME", home).stdin(Stdio::null()).output()?;

@@ -1,4 +1,4 @@
-//! The programs that engine is compared with, from PyPI.
+//! The tools that engine is compared with, installed from PyPI.
 
 use super::Failure;
 use std::path::{Path, PathBuf};
@@ -7,12 +7,13 @@ use tests::python;
 
 const PEERS: [&str; 2] = ["ansible-core==2.21.5", "pyinfra==3.10"];
 
-/// The folder with the peers' programs, installed there once.
+/// Returns the directory with the peers' executables, installing them on first use.
 pub(super) fn installed() -> Result<PathBuf, Failure> {
     Ok(python::installed("peers-2.21", &PEERS)?.join("bin"))
 }
 
-/// What makes ansible-core use mitogen, which is installed once beside it.
+/// Returns the environment variables that make ansible-core use Mitogen, installing it on first
+/// use.
 pub(super) fn mitogen(programs: &Path) -> Result<Vec<(&'static str, String)>, Failure> {
     let find = "import ansible_mitogen, os; print(os.path.join(os.path.dirname(ansible_mitogen.__file__), 'plugins/strategy'))";
     let ask = || Command::new(programs.join("python3")).args(["-c", find]).output();

@@ -1,10 +1,10 @@
-//! What was measured: as a table for people, as JSON for programs.
+//! Benchmark results, as a table and as JSON.
 
 use super::Failure;
 use serde::Serialize;
 use std::path::Path;
 
-/// What something took.
+/// The measurements of one scenario.
 #[derive(Serialize)]
 pub(super) struct Row {
     what: String,
@@ -15,13 +15,13 @@ pub(super) struct Row {
 struct Figure {
     name: String,
     value: f64,
-    /// `s`, `ms`, `MiB`, `KiB`, `x` (times) or nothing.
+    /// `s`, `ms`, `MiB`, `KiB`, `x` (a ratio) or empty.
     unit: &'static str,
     #[serde(flatten)]
     goal: Option<Goal>,
 }
 
-/// What a figure is wanted to be.
+/// The target for a measurement.
 #[derive(Clone, Copy, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Goal {
@@ -55,35 +55,36 @@ impl Figure {
     }
 }
 
-/// What one run takes.
+/// The cost of one run.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Cost {
     pub(super) seconds: f64,
-    /// Seconds of processors, here and on the hosts: what a machine that is busy otherwise does not change.
+    /// CPU seconds on the controller and the hosts, which other load on the machine does not
+    /// affect.
     pub(super) worked: f64,
 }
 
 impl Cost {
-    /// The median of each figure.
+    /// Returns the median of each field.
     pub(super) fn median(costs: &[Cost]) -> Cost {
         let of = |figure: fn(&Cost) -> f64| median(costs.iter().map(figure).collect());
         Cost { seconds: of(|cost| cost.seconds), worked: of(|cost| cost.worked) }
     }
 }
 
-/// The middle one of what several runs took.
+/// Returns the median, or infinity if there are no values.
 pub(super) fn median(mut values: Vec<f64>) -> f64 {
     values.sort_by(f64::total_cmp);
     values.get(values.len() / 2).copied().unwrap_or(f64::INFINITY)
 }
 
-/// Says meanwhile what one run took.
+/// Prints one run's duration as progress output.
 pub(super) fn note(what: &str, program: &str, seconds: f64) {
     eprintln!("{what}: {program} took {seconds:.2} s");
 }
 
-/// Prints the rows, a column for each name of a figure, and what is not as wanted; into `json`, if named, they are written whole.
-/// Whether all is as wanted.
+/// Prints the rows as a table with one column per metric, followed by any missed goals. Also writes
+/// them to `json`, if given. Returns whether all goals were met.
 pub(super) fn tell(rows: &[Row], json: Option<&Path>) -> Result<bool, Failure> {
     let mut names: Vec<&str> = Vec::new();
     for figure in rows.iter().flat_map(|row| &row.figures) {

@@ -1,4 +1,4 @@
-//! Roles of others on a host that has them already: how long it takes to say so, and to do so again.
+//! Times planning and reapplying third-party roles on a host that is already configured.
 
 use super::Failure;
 use super::peers::mitogen;
@@ -10,7 +10,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-/// How many times as long as engine each peer must take.
+/// The required speedup over each peer.
 const PEERS: [(&str, f64); 2] = [("ansible-core", 20.0), ("mitogen", 5.0)];
 
 /// Times a plan and a second apply of each role.
@@ -55,7 +55,7 @@ pub(super) fn measure(wanted: &[String], rounds: usize, programs: &Path) -> Resu
     Ok(rows)
 }
 
-/// How long a program takes that must succeed.
+/// Times a command, which must succeed.
 fn seconds(mut command: Command) -> Result<f64, Failure> {
     let start = Instant::now();
     let output = command.output()?;

@@ -1,4 +1,4 @@
-//! The usual tasks on a few hosts: engine, others, and the least that they can take.
+//! The standard tasks on a few hosts: engine compared with other tools and with lower bounds.
 
 use super::Failure;
 use super::peers::mitogen;
@@ -9,38 +9,40 @@ use std::time::Instant;
 use tests::Hosts;
 use tests::program::{built, repository};
 
-/// The program itself, and what it is compared with: the least that anything over ssh can take.
+/// The names of engine's row and of the baseline, the lower bound for anything that connects over
+/// ssh.
 const OWN: &str = "engine";
-const LEAST: &str = "ssh host true";
-/// The same work as a shell script, written for it alone.
+const BASELINE: &str = "ssh host true";
+/// The same work as a purpose-written shell script.
 const BY_HAND: &str = "by hand";
 
 /// What the peers need on the hosts.
 pub(super) const PYTHON: [&str; 2] = ["python3", "python3-apt"];
 
-/// How long an apply without changes may take, in times of `ssh host true`.
-const OF_SSH: [(&str, f64); 2] = [(OWN, 0.3), ("engine, anew", 1.25)];
+/// The goal for an apply without changes, relative to `ssh host true`.
+const MAX_RATIO_TO_SSH: [(&str, f64); 2] = [(OWN, 0.3), ("engine, anew", 1.25)];
 
-/// How many times as long as engine the others must take. The first apply is mostly the work itself, which a script of its own does no sooner.
-const OF_OWN: [(&str, [f64; 2]); 4] =
+/// The required speedup over each contender, for the first and second apply. The first is dominated
+/// by the work itself, which a dedicated script does no faster.
+const MIN_SPEEDUP: [(&str, [f64; 2]); 4] =
     [("ansible-core", [10.0, 40.0]), ("mitogen", [3.0, 15.0]), ("pyinfra", [2.0, 4.0]), (BY_HAND, [0.8, 2.0])];
 
-/// One of the programs: its name, and how it is started in `benchmark/`.
+/// A tool being timed: its name and its command line, which runs in `benchmark/`.
 pub(super) struct Contender {
     name: &'static str,
     line: Vec<String>,
     env: Vec<(&'static str, String)>,
-    /// Whether what it said tells of changes.
+    /// Returns whether the tool's output reports changes.
     restless: fn(&str) -> bool,
 }
 
-/// Applies the same work twice by each program, in turn; of several rounds the median counts.
+/// Applies the same work twice with each tool in turn, and reports the median over all rounds.
 pub(super) fn measure(count: usize, rounds: usize, against: &[String], programs: &Path) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start_with(count, &PYTHON)?;
     let home = hosts.folder().join("home");
     std::fs::create_dir_all(&home)?;
     let mut contenders = contenders(&hosts, programs)?;
-    let asked = |name: &str| against.is_empty() || [OWN, LEAST].contains(&name) || against.iter().any(|wanted| wanted == name);
+    let asked = |name: &str| against.is_empty() || [OWN, BASELINE].contains(&name) || against.iter().any(|wanted| wanted == name);
     contenders.retain(|contender| asked(contender.name));
     let mut costs = vec![[const { Vec::new() }; 2]; contenders.len()];
     for _ in 0..rounds {
@@ -62,11 +64,11 @@ pub(super) fn measure(count: usize, rounds: usize, against: &[String], programs:
         let name = contender.name;
         let mut row = Row::new(name).figure("first", costs[0].seconds, "s", None).figure("again", costs[1].seconds, "s", None);
         for (run, title) in ["of ssh, first", "of ssh, again"].into_iter().enumerate() {
-            let goal = OF_SSH.iter().find(|(of, _)| *of == name && run == 1).map(|(_, most)| Goal::AtMost(*most));
-            row = row.figure(title, costs[run].seconds / seconds(LEAST, run), "x", goal);
+            let goal = MAX_RATIO_TO_SSH.iter().find(|(of, _)| *of == name && run == 1).map(|(_, most)| Goal::AtMost(*most));
+            row = row.figure(title, costs[run].seconds / seconds(BASELINE, run), "x", goal);
         }
         for (run, title) in ["of engine, first", "of engine, again"].into_iter().enumerate() {
-            let goal = OF_OWN.iter().find(|(of, _)| *of == name).map(|(_, goals)| Goal::AtLeast(goals[run]));
+            let goal = MIN_SPEEDUP.iter().find(|(of, _)| *of == name).map(|(_, goals)| Goal::AtLeast(goals[run]));
             row = row.figure(title, costs[run].seconds / seconds(OWN, run), "x", goal);
         }
         row.figure("work, first", costs[0].worked, "s", None).figure("work, again", costs[1].worked, "s", None)
@@ -74,11 +76,12 @@ pub(super) fn measure(count: usize, rounds: usize, against: &[String], programs:
     Ok(contenders.iter().zip(&medians).map(row).collect())
 }
 
-/// A build of the program with the connections that it has kept, and connecting anew.
+/// Returns two contenders for a build of engine: one that reuses its connections and one that
+/// reconnects.
 pub(super) fn engines(hosts: &Hosts, engine: &Path) -> [Contender; 2] {
     let inventory = hosts.folder().join("inventory.yaml");
     let own = [&engine.to_string_lossy(), "apply", "--yes", "-i", &inventory.to_string_lossy(), "site.yaml"].map(str::to_owned);
-    // Without their sockets, the connections that stand are not found.
+    // Remove the control sockets to force new connections.
     let anew = ["sh", "-c", "rm -rf ~/.cache/engine/ssh; exec \"$@\"", "sh"].map(str::to_owned);
     let contender = |name, line| Contender { name, line, env: Vec::new(), restless: |said| !said.contains("no changes") };
     [contender(OWN, own.to_vec()), contender("engine, anew", [&anew[..], &own].concat())]
@@ -95,7 +98,7 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
     let line = |program: String, rest: &[&str]| [program].into_iter().chain(rest.iter().map(|&s| s.to_owned())).collect();
     let ansible = || line(shown(&programs.join("ansible-playbook")), &["-f", "50", "-i", &shown(&inventory), "site.yaml"]);
     let is_restless: fn(&str) -> bool = |said| said.matches("changed=").count() != said.matches("changed=0 ").count();
-    // Connections to all hosts at once, for one command on each.
+    // Runs one command on every host in parallel, over new connections.
     let each = |command: &str| {
         let last = hosts.count() - 1;
         format!("for i in $(seq 0 {last}); do ssh -F {} -o ControlPath=none node-$i {command} || echo failed & done; wait", shown(&config))
@@ -104,8 +107,8 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
     Ok(vec![
         own,
         anew,
-        // The least that anything over ssh can take, and the least that this work can.
-        Contender { name: LEAST, line: line("sh".into(), &["-c", &each("true")]), env: Vec::new(), restless: |said| !said.is_empty() },
+        // The lower bounds for anything over ssh and for this workload.
+        Contender { name: BASELINE, line: line("sh".into(), &["-c", &each("true")]), env: Vec::new(), restless: |said| !said.is_empty() },
         Contender {
             name: BY_HAND,
             line: line("sh".into(), &["-c", &each("sh -s <by_hand.sh")]),
@@ -123,7 +126,7 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
     ])
 }
 
-/// What one run takes. With `again`, it has to find nothing to change.
+/// Times one run. If `again` is set, the run must change nothing.
 pub(super) fn time(contender: &Contender, hosts: &Hosts, home: &Path, again: bool) -> Result<Cost, Failure> {
     let mut command = hosts.counted(&contender.line[0]);
     command.args(&contender.line[1..]).current_dir(repository().join("tests/benchmark")).env("HOME", home).stdin(Stdio::null());
@@ -136,7 +139,7 @@ pub(super) fn time(contender: &Contender, hosts: &Hosts, home: &Path, again: boo
     if !output.status.success() {
         return Err(format!("{} failed:\n{said}", contender.name).into());
     }
-    // Speed by leaving something undone does not count.
+    // A tool that is fast because it left work undone must not pass.
     if again && (contender.restless)(&said) {
         return Err(format!("{} still changes something when it runs again:\n{said}", contender.name).into());
     }

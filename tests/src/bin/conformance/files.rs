@@ -1,4 +1,5 @@
-//! What the hosts of targets have in `/conf`: the targets themselves, their environment, and the program under the names of Ansible's.
+//! The contents of `/conf` on the test hosts: the targets, their environment, and the binary under
+//! Ansible's command names.
 
 use crate::{COLLECTIONS, CORE};
 use ::tests::Failure;
@@ -9,19 +10,19 @@ use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 use tempfile::TempDir;
 
-/// What targets of collections know of other distributions only.
-const ABOUT_DEBIAN: [(&str, &str); 1] = [(
+/// Debian variables for collection targets that only ship variables for other distributions.
+const DEBIAN_VARS: [(&str, &str); 1] = [(
     "setup_postgresql_db/vars/Debian-12-py3.yml",
     "{pg_ver: 15, postgresql_packages: [postgresql, postgresql-common, postgresql-client, python3-psycopg], pip_packages: [],
       pg_conf_location: /etc/postgresql/15/main/postgresql.conf, pg_hba_location: /etc/postgresql/15/main/pg_hba.conf,
       pg_dir: /var/lib/postgresql/15/main, pg_auto_conf: /var/lib/postgresql/15/main/postgresql.auto.conf, postgis: postgresql-15-postgis-3}",
 )];
 
-/// The other names that engine has on hosts.
+/// The other command names under which engine is installed on the hosts.
 const PROGRAMS: [&str; 8] =
     ["ansible", "ansible-config", "ansible-console", "ansible-doc", "ansible-galaxy", "ansible-inventory", "ansible-pull", "ansible-vault"];
 
-/// What ansible-test sets, as far as targets look at it.
+/// The variables set by ansible-test that the targets use.
 const ENVIRONMENT: &str =
     "export ANSIBLE_CONFIG=/conf/ansible.cfg ANSIBLE_INVENTORY=/dev/null ANSIBLE_LIBRARY=/dev/null ANSIBLE_FORCE_COLOR=false \
 ANSIBLE_FORCE_HANDLERS=true ANSIBLE_HOST_PATTERN_MISMATCH=error ANSIBLE_DEPRECATION_WARNINGS=false ANSIBLE_HOST_KEY_CHECKING=false \
@@ -33,21 +34,21 @@ export PATH=/conf/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/b
 const INVENTORY: &str =
     "[testgroup]\ntesthost ansible_connection=local ansible_pipelining=yes ansible_python_interpreter=/usr/bin/python3\n";
 
-/// The unpacked distributions.
+/// The unpacked source distributions.
 pub(crate) struct Sources {
     core: PathBuf,
     collections: PathBuf,
 }
 
 impl Sources {
-    /// Fetches those that are not in the cache; `None` where they cannot be had.
+    /// Downloads any that are not cached. Returns `None` if they are unavailable.
     pub(crate) fn fetch() -> Result<Option<Sources>, Failure> {
         Ok(source(CORE)?.zip(source(COLLECTIONS)?).map(|(core, collections)| Sources { core, collections }))
     }
 }
 
-/// A layer for the trees of hosts for each collection, made when it is first asked for. Copying thousands of files and the program to each
-/// fresh host would take longer than most targets.
+/// One overlay layer per collection for the hosts' file systems, created on first use. Copying
+/// thousands of files and the binary to each fresh host would take longer than most targets.
 pub(crate) struct Layers {
     sources: Sources,
     far: bool,
@@ -55,13 +56,13 @@ pub(crate) struct Layers {
 }
 
 impl Layers {
-    /// `far` has the program take its host for another machine.
+    /// If `far` is set, engine treats its host as a remote machine.
     pub(crate) fn new(sources: Sources, far: bool) -> Result<Layers, Failure> {
         let folder = tempfile::Builder::new().prefix("layers-").tempdir_in(cache().join("conformance"))?;
         Ok(Layers { sources, far, folder: Mutex::new(folder) })
     }
 
-    /// The layer for the targets of a collection, or for those of ansible-core.
+    /// Returns the layer for a collection's targets, or for ansible-core's.
     pub(crate) fn of(&self, collection: Option<(&str, &str)>) -> Result<PathBuf, Failure> {
         let folder = self.folder.lock().unwrap_or_else(PoisonError::into_inner);
         let (name, source) = match collection {
@@ -72,13 +73,14 @@ impl Layers {
         };
         let layer = folder.path().join(name);
         if !layer.exists() {
-            lay_out(&layer.join("conf"), &source, self.far)?;
+            populate_conf(&layer.join("conf"), &source, self.far)?;
         }
         Ok(layer)
     }
 }
 
-/// The integration targets of a distribution, fetched and unpacked once; nothing where they cannot be had.
+/// Downloads and unpacks a distribution's integration targets on first use. Returns `None` if they
+/// are unavailable.
 fn source(distribution: &str) -> Result<Option<PathBuf>, Failure> {
     let folder = cache().join("conformance").join(distribution);
     let ready = folder.join("source");
@@ -96,7 +98,7 @@ fn source(distribution: &str) -> Result<Option<PathBuf>, Failure> {
     std::fs::create_dir_all(&new)?;
     let mut tar = Command::new("tar");
     tar.arg("-xzf").arg(&archive).arg("-C").arg(&new).args(["--strip-components=1", "--wildcards", "*/integration/targets"]);
-    // Targets of collections look for constraints of pip there.
+    // Collection targets read their pip constraints from this directory.
     tar.args((distribution == COLLECTIONS).then_some("*/tests/utils"));
     if !tar.status()?.success() {
         return Err(format!("{} cannot be unpacked", archive.display()).into());
@@ -106,10 +108,10 @@ fn source(distribution: &str) -> Result<Option<PathBuf>, Failure> {
     Ok(Some(ready))
 }
 
-/// Fills what hosts see as `/conf` with a distribution's targets and the programs.
-fn lay_out(conf: &Path, source: &Path, far: bool) -> Result<(), Failure> {
+/// Fills the hosts' `/conf` with a distribution's targets and the executables.
+fn populate_conf(conf: &Path, source: &Path, far: bool) -> Result<(), Failure> {
     std::fs::create_dir_all(conf.join("bin"))?;
-    // Some targets look for these folders in what the program prints.
+    // Some targets expect these directory names in the program's output.
     std::fs::create_dir_all(conf.join("test"))?;
     let copied = Command::new("cp").arg("-a").arg(source).arg(conf.join("test/integration")).status()?;
     if !copied.success() {
@@ -124,7 +126,7 @@ fn lay_out(conf: &Path, source: &Path, far: bool) -> Result<(), Failure> {
     for (path, text) in [("env", environment.as_str()), ("ansible.cfg", ""), ("test/integration/inventory", INVENTORY)] {
         std::fs::write(conf.join(path), text)?;
     }
-    for (path, text) in ABOUT_DEBIAN {
+    for (path, text) in DEBIAN_VARS {
         let path = conf.join("test/integration/targets").join(path);
         if path.parent().is_some_and(Path::exists) {
             std::fs::write(path, text)?;
@@ -136,7 +138,8 @@ fn lay_out(conf: &Path, source: &Path, far: bool) -> Result<(), Failure> {
     for name in PROGRAMS {
         std::fs::hard_link(&program, conf.join("bin").join(name))?;
     }
-    // ansible-test has it on the path for targets that want Python's packages of their own; engine needs none.
+    // ansible-test puts this script on `PATH` for targets that install their own Python packages.
+    // engine needs none.
     std::fs::write(conf.join("bin/virtualenv.sh"), "")?;
     Ok(())
 }

@@ -1,16 +1,16 @@
-//! The list of targets, `tests/conformance/targets`, and shares of it.
+//! The target list, `tests/conformance/targets`, and its sharding.
 
-/// A target of the list.
+/// An entry in the target list.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Target {
     pub(crate) name: String,
-    /// Debian packages on its host besides the usual ones.
+    /// Extra Debian packages for the target's host.
     pub(crate) packages: Vec<String>,
     pub(crate) expected: Expected,
 }
 
 impl Target {
-    /// Reads a line of the list.
+    /// Parses a line of the list.
     pub(crate) fn read(line: &str) -> Target {
         let (target, expected) = match line.split_once("  ") {
             None => (line, Expected::Passes),
@@ -23,7 +23,8 @@ impl Target {
         Target { name: words.next().unwrap_or_default(), packages: words.collect(), expected }
     }
 
-    /// Its collection, where it does not come with ansible-core, and its name there.
+    /// Returns the target's collection (`None` for ansible-core) and its name within the
+    /// collection.
     pub(crate) fn place(&self) -> (Option<(&str, &str)>, &str) {
         match self.name.splitn(3, '.').collect::<Vec<_>>()[..] {
             [namespace, collection, name] => (Some((namespace, collection)), name),
@@ -31,13 +32,14 @@ impl Target {
         }
     }
 
-    /// What hosts differ in: whether they have Ansible, and further packages.
+    /// Identifies the kind of host that the target needs: its collection, which implies an Ansible
+    /// installation, and its extra packages.
     pub(crate) fn kind(&self) -> (Option<(&str, &str)>, &[String]) {
         (self.place().0, &self.packages)
     }
 }
 
-/// What is known of a target.
+/// A target's expected result.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Expected {
     Passes,
@@ -46,12 +48,12 @@ pub(crate) enum Expected {
     Unlisted,
 }
 
-/// The targets of the list.
+/// Parses the target list.
 pub(crate) fn listed(text: &str) -> Vec<Target> {
     text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')).map(Target::read).collect()
 }
 
-/// A share of the list: of each `every` targets one, the first of them at `first`, counted from 0.
+/// A shard of the list: one in `every` targets, starting at the zero-based index `first`.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Part {
     pub(crate) first: usize,
@@ -59,7 +61,7 @@ pub(crate) struct Part {
 }
 
 impl Part {
-    /// Reads `2/4`: every fourth, from the second on.
+    /// Parses a shard such as `2/4`: every fourth target, starting with the second.
     pub(crate) fn read(text: &str) -> Result<Part, String> {
         let numbers = text.split_once('/').and_then(|(part, parts)| Some((part.parse::<usize>().ok()?, parts.parse::<usize>().ok()?)));
         match numbers {

@@ -1,5 +1,5 @@
-//! Runs integration targets of ansible-core's source distribution, and of the collections that come with Ansible, with engine in the
-//! place of `ansible-playbook`.
+//! Runs the integration targets of ansible-core and of Ansible's bundled collections, with engine
+//! in place of `ansible-playbook`.
 
 mod files;
 mod list;
@@ -14,14 +14,16 @@ use std::process::ExitCode;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-/// Source distributions on PyPI: of ansible-core, and of Ansible with its collections.
+/// The source distributions on PyPI: ansible-core, and Ansible with its collections.
 const CORE: &str = "ansible-core==2.21.5";
 const COLLECTIONS: &str = "ansible==12.3.0";
 
-/// The newest ansible-core for the Python of the hosts. Only targets of collections find it there.
+/// The newest ansible-core that supports the hosts' Python. It is installed only for collection
+/// targets.
 const INSTALLED: &str = "ansible-core==2.19.14";
 
-/// What the targets use on their host; some read it with Python, and none of it is for engine.
+/// Packages that the targets use on their host, including Python for some of their checks. engine
+/// itself needs none of them.
 const PACKAGES: [&str; 21] = [
     "python3",
     "python3-apt",
@@ -46,8 +48,9 @@ const PACKAGES: [&str; 21] = [
     "zstd",
 ];
 
-/// What hosts for targets of collections have besides: Ansible itself, for the modules that engine has not.
-const ANSIBLE: [&str; 19] = [
+/// Extra packages for collection targets, including Ansible itself for the modules that engine
+/// lacks.
+const COLLECTION_PACKAGES: [&str; 19] = [
     "at",
     "iptables",
     "locales",
@@ -69,10 +72,10 @@ const ANSIBLE: [&str; 19] = [
     COLLECTIONS,
 ];
 
-/// Seconds after which a target has failed.
-const LIMIT: u32 = 300;
+/// The timeout for one target.
+const TIMEOUT_SECONDS: u32 = 300;
 
-/// Playbooks that no program may call a success, and one that it must.
+/// Tasks with a known result: one must succeed and the others must fail.
 const CANARIES: [(&str, &str, bool); 5] = [
     ("right", "assert: {that: 1 + 1 == 2}", true),
     ("wrong", "assert: {that: 1 + 1 == 3}", false),
@@ -117,7 +120,7 @@ fn main() -> ExitCode {
     ::tests::verdict(run(&Cli::parse()))
 }
 
-/// Whether enough targets end as expected.
+/// Runs the targets and returns whether enough of them had the expected result.
 fn run(cli: &Cli) -> Result<bool, Failure> {
     let list = listed(&std::fs::read_to_string(repository().join("tests/conformance/targets"))?);
     let named = |name: &String| {
@@ -134,11 +137,11 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     if let Some(part) = cli.part {
         run = run.into_iter().skip(part.first).step_by(part.every).collect();
     }
-    // Targets with the same packages follow each other on one host.
+    // Group targets with the same packages, so that they can share a host.
     run.sort_by(|a, b| a.kind().cmp(&b.kind()));
-    // Both take a while, the first time.
+    // Prepare the hosts and download the sources in parallel, because both are slow the first time.
     let sources = std::thread::scope(|scope| {
-        // What goes wrong is told when a host is started.
+        // Any error is reported later, when a host is started.
         scope.spawn(|| drop(::tests::hosts::prepare()));
         Sources::fetch()
     })?;
@@ -159,7 +162,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
             let Some(target) = work.lock().unwrap_or_else(std::sync::PoisonError::into_inner).next() else { return Ok(()) };
             let host = match standing.take() {
                 Some((last, host)) if last.kind() == target.kind() => {
-                    fresh(&host)?;
+                    reset_host(&host)?;
                     host
                 }
                 Some(other) => {
@@ -168,20 +171,21 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
                 }
                 None => {
                     let host = host_for(target, &layers)?;
-                    canaries(&host).map_err(|e| e.to_string())?;
-                    fresh(&host)?;
+                    check_canaries(&host).map_err(|e| e.to_string())?;
+                    reset_host(&host)?;
                     host
                 }
             };
             let once = || attempt(&host, target, cli).map_err(|e| format!("{}: {e}", target.name));
             let mut result = once()?;
             if !result.passed && target.expected == Expected::Passes {
-                // Some targets race by themselves (short `async` limits, `wait_for` on ports): told, and tried once more.
+                // Some targets are inherently racy (short `async` limits, `wait_for` on ports), so
+                // report the failure and retry once.
                 println!("again     {}: {}", target.name, result.stopped);
-                fresh(&host)?;
+                reset_host(&host)?;
                 result = once()?;
             }
-            let as_listed = told(target, &result, cli.show);
+            let as_listed = report_result(target, &result, cli.show);
             results.lock().unwrap_or_else(std::sync::PoisonError::into_inner).push(Verdict { passed: result.passed, as_listed });
             standing = Some((target, host));
         }
@@ -225,14 +229,15 @@ fn is_success(verdicts: &[Verdict], minimum_percent: usize) -> bool {
 
 /// Starts a host for a target.
 fn host_for(target: &Target, layers: &Layers) -> Result<Hosts, String> {
-    let others: &[&str] = if target.place().0.is_some() { &ANSIBLE } else { &[] };
+    let others: &[&str] = if target.place().0.is_some() { &COLLECTION_PACKAGES } else { &[] };
     let own: Vec<&str> = target.packages.iter().map(String::as_str).collect();
     let files = layers.of(target.place().0).map_err(|e| e.to_string())?;
     Hosts::start_with_files(1, &[&PACKAGES, others, &own], Some(&files)).map_err(|e| e.to_string())
 }
 
-/// Gives the host a fresh tree; where many hosts run beside it, it may take more than one attempt to boot.
-fn fresh(host: &Hosts) -> Result<(), String> {
+/// Resets the host's file system. Retries, because booting can fail while many other hosts are
+/// running.
+fn reset_host(host: &Hosts) -> Result<(), String> {
     let mut attempts = 0;
     loop {
         match host.reset() {
@@ -246,8 +251,8 @@ fn fresh(host: &Hosts) -> Result<(), String> {
     }
 }
 
-/// Says how a target ended; whether that is what was expected.
-fn told(target: &Target, result: &Outcome, show: bool) -> bool {
+/// Prints a target's result and returns whether it was the expected one.
+fn report_result(target: &Target, result: &Outcome, show: bool) -> bool {
     let (word, right) = match (result.passed, &target.expected) {
         (true, Expected::Passes) => ("passes".to_string(), true),
         (true, Expected::Unlisted | Expected::LeftOut(_)) => ("passes (not listed as run)".to_string(), true),
@@ -263,8 +268,9 @@ fn told(target: &Target, result: &Outcome, show: bool) -> bool {
     right
 }
 
-/// Makes sure that the program fails what must fail: one that succeeds at everything would pass every target.
-fn canaries(host: &Hosts) -> Result<(), Failure> {
+/// Checks that failing playbooks fail, because a program that always succeeds would pass every
+/// target.
+fn check_canaries(host: &Hosts) -> Result<(), Failure> {
     let conf = host.root(0).join("conf");
     for (name, task, good) in CANARIES {
         std::fs::write(conf.join("canary.yml"), format!("- hosts: testhost\n  gather_facts: false\n  tasks:\n    - {task}\n"))?;
@@ -276,14 +282,14 @@ fn canaries(host: &Hosts) -> Result<(), Failure> {
     Ok(())
 }
 
-/// How a target ended.
+/// The result of running a target.
 struct Outcome {
     passed: bool,
-    /// The task it stopped at, and why.
+    /// The task at which it stopped, and why.
     stopped: String,
-    /// Assertions that do not hold, where they were all wanted.
+    /// The failed assertions, collected only with `--all`.
     broken: Vec<String>,
-    /// What it said around that.
+    /// The output around the failure.
     said: String,
     took: Duration,
 }
@@ -296,7 +302,8 @@ fn attempt(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure>
     if !folder.exists() {
         return Err("the distribution has no such target".into());
     }
-    // In the host's own tree: overlays do not rename folders of the layers below.
+    // Create this in the host's upper layer, because overlayfs cannot rename directories from lower
+    // layers.
     std::fs::create_dir_all(conf.join("out"))?;
     if cli.peer {
         std::fs::remove_dir_all(conf.join("bin"))?;
@@ -304,7 +311,7 @@ fn attempt(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure>
     let aliases = std::fs::read_to_string(folder.join("aliases")).unwrap_or_default();
     let line = if folder.join("runme.sh").exists() && name != "template" {
         format!(
-            "cd /conf/test/integration/targets/{name} && export ANSIBLE_PLAYBOOK_DIR=$PWD && timeout {LIMIT} ./runme.sh && touch /conf/done"
+            "cd /conf/test/integration/targets/{name} && export ANSIBLE_PLAYBOOK_DIR=$PWD && timeout {TIMEOUT_SECONDS} ./runme.sh && touch /conf/done"
         )
     } else {
         let facts = !aliases.lines().any(|line| line.trim() == "gather_facts/no");
@@ -313,7 +320,8 @@ fn attempt(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure>
             "- hosts: testhost\n  collections: [{own}]\n  gather_facts: {facts}\n  ignore_errors: {all}\n  vars: {{output_dir: /conf/out}}\n  roles: [{name}]\n  post_tasks:\n    - command: touch /conf/done\n"
         );
         std::fs::write(conf.join("test/integration/conformance.yml"), play)?;
-        // As for ansible-test, the playbook lies in its collection, whose modules roles call by short names.
+        // As with ansible-test, the playbook is inside its collection, so roles can call the
+        // collection's modules by short names.
         let place = match collection {
             Some((namespace, collection)) => {
                 let folder = Path::new("ansible_collections").join(namespace).join(collection);
@@ -323,7 +331,7 @@ fn attempt(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure>
             }
             None => "/conf/test/integration".to_owned(),
         };
-        format!("cd {place} && timeout {LIMIT} ansible-playbook -i inventory {place}/conformance.yml")
+        format!("cd {place} && timeout {TIMEOUT_SECONDS} ansible-playbook -i inventory {place}/conformance.yml")
     };
     let began = Instant::now();
     // Hosts have no network, so `pip install` can only confirm the packages that the list has put there.
@@ -346,7 +354,7 @@ fn attempt(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure>
     })
 }
 
-/// The assertions that do not hold: where they stand, and what they say.
+/// Lists the failed assertions with their location and expression.
 fn broken(lines: &[&str]) -> Vec<String> {
     let mut origin = "";
     let mut all = Vec::new();
@@ -361,7 +369,7 @@ fn broken(lines: &[&str]) -> Vec<String> {
     all
 }
 
-/// The line of the first failure that nothing ignores or rescues, as far as the output tells.
+/// Returns the line of the first failure that, judging by the output, was not ignored or rescued.
 fn failed_at(lines: &[&str]) -> Option<usize> {
     let fails = |line: &&str| ["fatal:", "failed:", "error:", "ERROR"].iter().any(|start| line.starts_with(start));
     let ends = |line: &&str| line.starts_with("TASK [") || line.starts_with("RUNNING HANDLER [") || line.starts_with("PLAY ");

@@ -1,25 +1,26 @@
-//! The differences that stay, each with its reason.
+//! Known differences from Ansible, each with its reason.
 
 use crate::Failure;
 use ::tests::program::repository;
 use serde::Deserialize;
 
-/// One difference, or several of one kind.
+/// One difference, or several of the same kind.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Difference {
-    /// Modules' names; `*` stands for any part.
+    /// The module name; `*` is a wildcard.
     module: String,
-    /// The table; that of the module where only a case is given, else any.
+    /// The table name. Defaults to the module's table if `case` is given, and to any table
+    /// otherwise.
     table: Option<String>,
-    /// The case's number in its table; all unless given.
+    /// The case's number in its table. Defaults to all cases.
     case: Option<usize>,
-    /// Paths of values, such as `first.stat.atime`; `*` stands for any part.
+    /// Paths of values, such as `first.stat.atime`; `*` is a wildcard.
     keys: Vec<String>,
-    /// Only in results where both fail, and in the plans of those.
+    /// If true, applies only to results in which both programs fail, and to the plans of those.
     #[serde(default)]
     failing: bool,
-    /// Only where this program alone returns something.
+    /// Applies only to values that this program returns and the other does not.
     only: Option<Only>,
     reason: String,
     #[serde(skip)]
@@ -33,7 +34,7 @@ pub(crate) enum Only {
     Engine,
 }
 
-/// Where two answers differ.
+/// The location of a difference between two results.
 #[derive(Debug)]
 pub(crate) struct Place<'a> {
     pub(crate) table: &'a str,
@@ -41,13 +42,13 @@ pub(crate) struct Place<'a> {
     pub(crate) case: usize,
     /// The path of the value.
     pub(crate) key: &'a str,
-    /// Whether both fail, or will.
+    /// Whether both programs fail or, for a plan, will fail.
     pub(crate) failing: bool,
-    /// Who alone returns it.
+    /// Set if only one program returns the value.
     pub(crate) only: Option<Only>,
 }
 
-/// All of `differences.yaml`.
+/// The contents of `differences.yaml`.
 #[derive(Debug)]
 pub(crate) struct Known(Vec<Difference>);
 
@@ -57,7 +58,7 @@ impl Known {
         Ok(Known(serde_yaml::from_str(&std::fs::read_to_string(path)?)?))
     }
 
-    /// Whether there is a reason for this difference.
+    /// Returns whether this difference is listed, and marks its entry as used.
     pub(crate) fn explains(&mut self, place: &Place<'_>) -> bool {
         let fits = |d: &&mut Difference| {
             (place.failing || !d.failing)
@@ -73,13 +74,13 @@ impl Known {
         })
     }
 
-    /// Those that nothing needed.
+    /// Lists the entries that matched no difference.
     pub(crate) fn unused(&self) -> impl Iterator<Item = String> {
         self.0.iter().filter(|d| !d.used).map(|d| format!("{} {}: {}", d.module, d.keys.join(" "), d.reason))
     }
 }
 
-/// Whether a text is what a pattern says, in which `*` stands for anything.
+/// Whether `text` matches `pattern`, in which `*` is a wildcard.
 fn matches(pattern: &str, text: &str) -> bool {
     match pattern.split_once('*') {
         None => pattern == text,

@@ -1,5 +1,5 @@
-//! Runs playbooks and tables of modules' arguments by ansible-core on one host and by engine on another, and compares what
-//! became of the hosts and what the modules returned.
+//! Runs playbooks and tables of module arguments with ansible-core on one host and engine on
+//! another, then compares the hosts' state and the modules' return values.
 
 mod known;
 mod modules;
@@ -14,7 +14,7 @@ use clap::Parser;
 use known::Known;
 use std::process::ExitCode;
 
-/// What the peer needs on its host, and what the playbooks and tables use.
+/// Host packages needed by ansible-core and by the playbooks and tables.
 const PACKAGES: [&str; 23] = [
     "python3",
     "python3-apt",
@@ -41,10 +41,11 @@ const PACKAGES: [&str; 23] = [
     "createrepo-c",
 ];
 
-/// What the peer needs on its host to run roles.
+/// Host packages that ansible-core needs to run roles.
 const ROLES: [&str; 2] = ["python3", "python3-apt"];
 
-/// What only one of the two leaves behind: its own files; and crontabs, whose first lines say when they were installed.
+/// Paths excluded from the comparison: each program's own files, and crontabs, whose header
+/// contains the installation time.
 const OWN: [&str; 6] = ["/.ansible", "/.cache", "/.local", "/.rpmdb", "/var/lib/engine", "/var/spool/cron/crontabs/"];
 
 /// Run the same tasks with ansible-core and engine, and compare the results.
@@ -64,7 +65,7 @@ fn main() -> ExitCode {
     ::tests::verdict(run(&Cli::parse()).map(|different| different == 0))
 }
 
-/// How many playbooks and tables differ.
+/// Returns the number of playbooks and tables that differ.
 fn run(cli: &Cli) -> Result<usize, Failure> {
     if cli.roles {
         return run_roles(cli);
@@ -76,7 +77,7 @@ fn run(cli: &Cli) -> Result<usize, Failure> {
         let name = playbook.file_stem().unwrap_or_default().to_string_lossy();
         let lines = playbooks::compare(&hosts, playbook)?;
         different += usize::from(!lines.is_empty());
-        tell(&name, &lines, "");
+        print_result(&name, &lines, "");
     }
     let mut known = Known::read()?;
     let tables = table::all(&cli.names)?;
@@ -89,7 +90,7 @@ fn run(cli: &Cli) -> Result<usize, Failure> {
         let found = modules::compare(own.as_ref().unwrap_or(&hosts), table, &mut known, cli.fresh)?;
         different += usize::from(!found.lines.is_empty());
         cases += table.cases.len();
-        tell(&table.name, &found.lines, &format!(" ({} cases, {} values)", table.cases.len(), found.values));
+        print_result(&table.name, &found.lines, &format!(" ({} cases, {} values)", table.cases.len(), found.values));
     }
     println!("{} playbooks and {} tables with {cases} cases: {different} differ", playbooks.len(), tables.len());
     if cli.names.is_empty() {
@@ -100,7 +101,7 @@ fn run(cli: &Cli) -> Result<usize, Failure> {
     Ok(different)
 }
 
-/// How many roles do not do what they do with ansible-core.
+/// Returns the number of roles that behave differently than with ansible-core.
 fn run_roles(cli: &Cli) -> Result<usize, Failure> {
     let hosts = Hosts::start_with(2, &ROLES)?;
     let roles = ::tests::roles::playbooks(&cli.names)?;
@@ -109,13 +110,13 @@ fn run_roles(cli: &Cli) -> Result<usize, Failure> {
     for role in &roles {
         let lines = roles::compare(&hosts, role, &mut known)?;
         different += usize::from(!lines.is_empty());
-        tell(&role.file_stem().unwrap_or_default().to_string_lossy(), &lines, "");
+        print_result(&role.file_stem().unwrap_or_default().to_string_lossy(), &lines, "");
     }
     println!("{} roles: {different} differ", roles.len());
     Ok(different)
 }
 
-fn tell(name: &str, lines: &[String], note: &str) {
+fn print_result(name: &str, lines: &[String], note: &str) {
     match lines.is_empty() {
         true => println!("equal      {name}{note}"),
         false => println!("different  {name}{note}\n{}", lines.join("\n")),

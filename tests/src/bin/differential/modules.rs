@@ -1,4 +1,4 @@
-//! Tables of modules' arguments: what each program returns for them, value by value, and what it makes of the host.
+//! Compares tables of module arguments: each program's return values and its changes to the host.
 
 use crate::known::{Known, Only, Place};
 use crate::peer::{By, apply};
@@ -17,10 +17,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-/// Where a playbook leaves its answers on the host.
+/// The file on the host to which a playbook writes its results.
 const ANSWERS: &str = "/root/.cache/answers.json";
 
-/// What a program answered to a table.
+/// One program's results for a table.
 #[derive(Debug, Serialize, Deserialize)]
 struct Answers {
     cases: Vec<BTreeMap<String, Value>>,
@@ -28,14 +28,14 @@ struct Answers {
     changes: Vec<String>,
 }
 
-/// What a comparison found.
+/// The result of a comparison.
 pub(crate) struct Found {
     pub(crate) lines: Vec<String>,
     /// How many values were compared.
     pub(crate) values: usize,
 }
 
-/// Compares the answers of both programs to a table.
+/// Compares both programs' results for a table.
 pub(crate) fn compare(hosts: &Hosts, table: &Table, known: &mut Known, fresh: bool) -> Result<Found, Failure> {
     let playbook = hosts.folder().join(format!("{}.json", table.name));
     std::fs::write(&playbook, table.playbook(ANSWERS))?;
@@ -50,7 +50,7 @@ pub(crate) fn compare(hosts: &Hosts, table: &Table, known: &mut Known, fresh: bo
     let ansible = match std::fs::read(&record) {
         Ok(text) if !fresh => serde_json::from_slice(&text)?,
         _ => {
-            let answers = match ask(By::Ansible, hosts, table, &playbook)? {
+            let answers = match run_table(By::Ansible, hosts, table, &playbook)? {
                 Ok(answers) => answers,
                 Err(said) => return Ok(Found { lines: vec![format!("  ansible-core cannot run the table:\n{said}")], values: 0 }),
             };
@@ -59,7 +59,7 @@ pub(crate) fn compare(hosts: &Hosts, table: &Table, known: &mut Known, fresh: bo
             answers
         }
     };
-    let engine = match ask(By::Engine, hosts, table, &playbook)? {
+    let engine = match run_table(By::Engine, hosts, table, &playbook)? {
         Ok(answers) => answers,
         Err(said) => return Ok(Found { lines: vec![format!("  engine cannot run the table:\n{said}")], values: 0 }),
     };
@@ -98,15 +98,16 @@ pub(crate) fn compare(hosts: &Hosts, table: &Table, known: &mut Known, fresh: bo
     Ok(found)
 }
 
-/// Runs a table; what was answered, or what the program said when it did not come to its end.
-fn ask(by: By, hosts: &Hosts, table: &Table, playbook: &Path) -> Result<Result<Answers, String>, Failure> {
+/// Runs a table. Returns its results, or the program's output if the run did not finish.
+fn run_table(by: By, hosts: &Hosts, table: &Table, playbook: &Path) -> Result<Result<Answers, String>, Failure> {
     let host = by.host();
     let files = repository().join("tests/differential/modules/files");
     let copied = Command::new("cp").arg("-rT").arg(files).arg(hosts.root(host).join("root/files")).status()?;
     if !copied.success() {
         return Err("the tables' files cannot be copied".into());
     }
-    // What both firewalls enable when they are installed would filter what the tables do.
+    // Installing these packages enables their services, and the firewalls would interfere with the
+    // tables.
     hosts.sh(host, "mkdir -p /root/.cache; systemctl disable -q --now firewalld ufw supervisor 2>/dev/null; true");
     if !table.once.is_empty() {
         let output = hosts.run(host, &format!("exec 2>&1; set -e; cd /root/files\n{}", table.once))?;
@@ -120,11 +121,11 @@ fn ask(by: By, hosts: &Hosts, table: &Table, playbook: &Path) -> Result<Result<A
     let Ok(text) = std::fs::read(hosts.root(host).join(ANSWERS.trim_start_matches('/'))) else { return Ok(Err(said)) };
     let mut changes = before.changes(&State::of(hosts, host, &without).lasting());
     changes.retain(|line| !OWN.iter().any(|own| line.contains(own)) && !line.contains("/srv/m"));
-    Ok(Ok(Answers { cases: serde_json::from_str(&with_texts(&String::from_utf8(text)?))?, changes }))
+    Ok(Ok(Answers { cases: serde_json::from_str(&quote_big_integers(&String::from_utf8(text)?))?, changes }))
 }
 
-/// JSON whose integers of more digits than a number holds, such as those of keys, are texts.
-fn with_texts(json: &str) -> String {
+/// Quotes JSON integers that are too long for a 64-bit number, such as those in keys.
+fn quote_big_integers(json: &str) -> String {
     let (mut out, mut digits, mut quoted, mut escaped) = (String::new(), String::new(), false, false);
     for c in json.chars() {
         if !quoted && c.is_ascii_digit() {
@@ -140,7 +141,8 @@ fn with_texts(json: &str) -> String {
     out
 }
 
-/// The name under which the peer's answers to a table are kept: they hold as long as what they depend on.
+/// Returns the cache key for ansible-core's results for a table: a digest of everything they depend
+/// on.
 fn digest(table: &Table) -> PathBuf {
     let mut all = format!("{ANSIBLE:?} {PACKAGES:?} {} {:?} {}", table.once, table.without, table.playbook(ANSWERS));
     all += &table.packages.join(" ");
@@ -157,12 +159,12 @@ fn digest(table: &Table) -> PathBuf {
     Sha256::digest(all).iter().take(8).map(|b| format!("{b:02x}")).collect::<String>().into()
 }
 
-/// What a value holds, by path.
+/// Flattens a value into a map from path to leaf value.
 fn flatten(path: &str, value: &Value, into: &mut BTreeMap<String, String>) {
     match value {
         Value::Object(map) if !map.is_empty() => map.iter().for_each(|(key, value)| flatten(&format!("{path}.{key}"), value, into)),
         Value::Array(list) if !list.is_empty() => {
-            // Of a folder's entries only the set is settled.
+            // Directory entries come in no particular order.
             let mut list: Vec<&Value> = list.iter().collect();
             if list.iter().all(|value| value["path"].is_string()) {
                 list.sort_by_key(|value| value["path"].to_string());
@@ -170,13 +172,14 @@ fn flatten(path: &str, value: &Value, into: &mut BTreeMap<String, String>) {
             list.iter().enumerate().for_each(|(at, value)| flatten(&format!("{path}.{at}"), value, into));
         }
         other => {
-            into.insert(path.to_owned(), settled(&other.to_string()));
+            into.insert(path.to_owned(), normalize(&other.to_string()));
         }
     }
 }
 
-/// A value without what is another one in every run: names of temporary files and of backups.
-fn settled(text: &str) -> String {
+/// Masks the parts of a value that vary between runs, such as the names of temporary files and
+/// backups.
+fn normalize(text: &str) -> String {
     static RANDOM: LazyLock<[(regex::Regex, &str); 7]> = LazyLock::new(|| {
         [
             (r"/root/\.ansible/tmp/ansible-tmp-[^/]*/[A-Za-z_]*", "TEMPORARY"),
@@ -185,7 +188,7 @@ fn settled(text: &str) -> String {
             (r"node-[01]\b", "NODE"),
             (r"fetched-[01]", "FETCHED"),
             (r"/run/\d+/", "/run/"),
-            // Python gives programs a locale with other quotes.
+            // Python runs programs in a locale with different quotation marks.
             ("[‘’]", "'"),
         ]
         .map(|(pattern, name)| (regex::Regex::new(pattern).unwrap_or_else(|e| panic!("{e}")), name))
@@ -194,7 +197,7 @@ fn settled(text: &str) -> String {
     random.fold(text.to_owned(), |text, (pattern, name)| pattern.replace_all(&text, *name).into_owned())
 }
 
-/// The values that differ and are not explained, for people.
+/// Describes the differing values that are not known differences.
 fn differing(
     theirs: &BTreeMap<String, String>,
     ours: &BTreeMap<String, String>,

@@ -1,4 +1,5 @@
-//! The two programs compared: ansible-core with its collections, and engine, each on a host of its own.
+//! The two programs being compared, each with its own host: engine, and ansible-core with its
+//! collections.
 
 use crate::Failure;
 use ::tests::Hosts;
@@ -7,7 +8,7 @@ use ::tests::python;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// Who runs a playbook.
+/// The program that runs a playbook.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum By {
     Ansible,
@@ -15,7 +16,7 @@ pub(crate) enum By {
 }
 
 impl By {
-    /// The host it works on.
+    /// The index of the program's host.
     pub(crate) fn host(self) -> usize {
         match self {
             By::Ansible => 0,
@@ -24,7 +25,8 @@ impl By {
     }
 }
 
-/// An inventory of one of the hosts; both are called `target`, so that playbooks cannot tell them apart.
+/// Writes an inventory for one host. Both hosts are named `target`, so that playbooks cannot
+/// distinguish them.
 fn inventory(hosts: &Hosts, host: usize) -> Result<PathBuf, Failure> {
     let path = hosts.folder().join(format!("target-{host}.ini"));
     let (key, known) = (hosts.key(), hosts.known_hosts());
@@ -39,13 +41,14 @@ fn inventory(hosts: &Hosts, host: usize) -> Result<PathBuf, Failure> {
     Ok(path)
 }
 
-/// Whether applying a playbook succeeds, and the end of what is said.
+/// Applies a playbook and returns whether it succeeded, and the tail of the output.
 pub(crate) fn apply(by: By, hosts: &Hosts, playbook: &Path) -> Result<(bool, String), Failure> {
     let (code, said) = run(by, hosts, playbook, &["apply", "--yes"])?;
     Ok((code == Some(0), said))
 }
 
-/// How a run ends, and the end of what it says; the words are for engine, which does more than one thing.
+/// Runs a playbook and returns the exit code and the tail of the output. `words` is engine's
+/// subcommand and options; Ansible ignores it.
 pub(crate) fn run(by: By, hosts: &Hosts, playbook: &Path, words: &[&str]) -> Result<(Option<i32>, String), Failure> {
     let home = hosts.folder().join("home");
     std::fs::create_dir_all(&home)?;

@@ -1,4 +1,4 @@
-//! Whole playbooks: what each program makes of a host.
+//! Compares how each program changes a host when it runs a whole playbook.
 
 use crate::peer::{By, apply};
 use crate::{Failure, OWN};
@@ -8,11 +8,11 @@ use ::tests::tree::State;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// The playbooks whose names start with one of these words; all without any.
+/// Lists the playbooks whose names start with one of `wanted`, or all playbooks if it is empty.
 pub(crate) fn all(wanted: &[String]) -> Result<Vec<PathBuf>, Failure> {
     let entries = std::fs::read_dir(repository().join("tests/differential"))?.flatten().map(|entry| entry.path());
     let name = |path: &PathBuf| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    // Other files there are data.
+    // The other files in the directory are data.
     let is_playbook = |path: &PathBuf| name(path).starts_with(|c: char| c.is_ascii_digit()) && name(path).ends_with(".yaml");
     let is_wanted = |path: &PathBuf| wanted.is_empty() || wanted.iter().any(|start| name(path).starts_with(start.as_str()));
     let mut found: Vec<PathBuf> = entries.filter(|path| is_playbook(path) && is_wanted(path)).collect();
@@ -20,7 +20,7 @@ pub(crate) fn all(wanted: &[String]) -> Result<Vec<PathBuf>, Failure> {
     Ok(found)
 }
 
-/// What differs after a playbook, for people; nothing where both hosts became the same.
+/// Describes how the hosts differ after a playbook. Empty if they ended up the same.
 pub(crate) fn compare(hosts: &Hosts, playbook: &Path) -> Result<Vec<String>, Failure> {
     let before = [0, 1].map(|host| State::of(hosts, host, &[]).lasting());
     let ansible = apply(By::Ansible, hosts, playbook)?;
@@ -35,18 +35,18 @@ pub(crate) fn compare(hosts: &Hosts, playbook: &Path) -> Result<Vec<String>, Fai
         by_ansible.iter().filter(|line| !by_engine.contains(line)).map(|l| format!("  ansible-core: {l}")).collect();
     lines.extend(by_engine.iter().filter(|line| !by_ansible.contains(line)).map(|l| format!("  engine:       {l}")));
     lines.extend(contents(hosts, &lines));
-    // What neither can do compares nothing.
+    // A playbook that fails proves nothing, even if it fails with both programs.
     if !ansible.0 || !engine.0 {
-        lines.push(format!("  ansible-core {}, engine {}\n{}\n{}", said(ansible.0), said(engine.0), ansible.1, engine.1));
+        lines.push(format!("  ansible-core {}, engine {}\n{}\n{}", status_word(ansible.0), status_word(engine.0), ansible.1, engine.1));
     }
     Ok(lines)
 }
 
-fn said(success: bool) -> &'static str {
+fn status_word(success: bool) -> &'static str {
     if success { "succeeds" } else { "fails" }
 }
 
-/// The texts below /srv that differ between the hosts, for people.
+/// Shows both versions of the files under `/srv` that differ between the hosts.
 fn contents(hosts: &Hosts, lines: &[String]) -> Vec<String> {
     let paths = lines.iter().filter_map(|line| Some(&line[line.find("/srv/")?..line.rfind(": ")?]));
     let paths: BTreeSet<&str> = paths.collect();

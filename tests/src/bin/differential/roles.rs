@@ -1,4 +1,5 @@
-//! Roles of others, unmodified: planned, applied, applied again, and held against what ansible-core makes of them.
+//! Plans, applies and reapplies unmodified third-party roles, and compares the result with
+//! ansible-core's.
 
 use crate::known::{Known, Place};
 use crate::peer::{By, apply, run};
@@ -8,8 +9,9 @@ use ::tests::roles::stock;
 use ::tests::tree::State;
 use std::path::Path;
 
-/// What every installation makes anew: keys, certificates, times, caches, and dpkg's older copies of itself.
-const MADE_ANEW: [&str; 11] = [
+/// Paths that differ on every installation: keys, certificates, timestamps, caches and dpkg's
+/// backups.
+const VOLATILE_PATHS: [&str; 11] = [
     "var/lib/apt",
     "var/lib/dpkg/status-old",
     "var/lib/dpkg/diversions-old",
@@ -23,13 +25,13 @@ const MADE_ANEW: [&str; 11] = [
     "root/.ansible",
 ];
 
-/// What is not as it should be with a role, for people.
+/// Describes the problems found with a role.
 pub(crate) fn compare(hosts: &Hosts, playbook: &Path, known: &mut Known) -> Result<Vec<String>, Failure> {
     hosts.reset()?;
     for host in [0, 1] {
         stock(hosts, host)?;
     }
-    let state = |host| State::of(hosts, host, &MADE_ANEW).lasting();
+    let state = |host| State::of(hosts, host, &VOLATILE_PATHS).lasting();
     let before = [0, 1].map(state);
     let mut lines = Vec::new();
     let (ansible, said) = apply(By::Ansible, hosts, playbook)?;
@@ -37,17 +39,18 @@ pub(crate) fn compare(hosts: &Hosts, playbook: &Path, known: &mut Known) -> Resu
         lines.push(format!("  ansible-core fails:\n{said}"));
     }
     let (_, again) = apply(By::Ansible, hosts, playbook)?;
-    let untouched = State::of(hosts, 1, &MADE_ANEW);
+    let untouched = State::of(hosts, 1, &VOLATILE_PATHS);
     let planned = run(By::Engine, hosts, playbook, &["plan"])?;
     if planned.0 != Some(0) {
         lines.push(format!("  engine's plan fails:\n{}", planned.1));
     }
-    lines.extend(untouched.difference(&State::of(hosts, 1, &MADE_ANEW)).iter().map(|line| format!("  engine's plan touches {line}")));
+    lines.extend(untouched.difference(&State::of(hosts, 1, &VOLATILE_PATHS)).iter().map(|line| format!("  engine's plan touches {line}")));
     let (engine, said) = apply(By::Engine, hosts, playbook)?;
     if !engine {
         lines.push(format!("  engine fails:\n{said}"));
     }
-    // A role may change something every time by what it says.
+    // Some roles are not idempotent, so require no changes only if ansible-core's second run made
+    // none.
     let (_, left) = run(By::Engine, hosts, playbook, &["plan"])?;
     if !plans_nothing(&left) && again.contains(" changed=0 ") {
         lines.push(format!("  engine would change something again:\n{left}"));
@@ -73,14 +76,14 @@ pub(crate) fn compare(hosts: &Hosts, playbook: &Path, known: &mut Known) -> Resu
     Ok(lines)
 }
 
-/// Whether a plan names nothing to do, but for what only programs that it does not run can tell.
+/// Whether a plan is empty, apart from entries that depend on commands that a plan does not run.
 fn plans_nothing(said: &str) -> bool {
     let summary = said.lines().find_map(|line| line.split_once("Plan: ")).map_or("", |(_, summary)| summary.trim_end_matches('.'));
     let mut parts = summary.split(", ").skip(1).peekable();
     parts.peek().is_some() && parts.all(|part| part == "no changes" || part.ends_with(" known after apply") || part.ends_with(" to run"))
 }
 
-/// Whether a file is the copy of an older one, whose name says when it was made.
+/// Whether the line refers to a timestamped backup file.
 fn is_backup(line: &str) -> bool {
     line.split_once('@').is_some_and(|(_, time)| time.contains("~: "))
 }

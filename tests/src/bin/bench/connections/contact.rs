@@ -1,4 +1,5 @@
-//! The first contact with a host over a slow link: how much has to arrive until a task has run, and how long that takes.
+//! The first connection to a host over a slow link: the bytes transferred and the time taken to run
+//! one task.
 
 use super::link::delayed;
 use crate::Failure;
@@ -9,11 +10,11 @@ use tests::{Hosts, Program};
 const DELAY: Duration = Duration::from_millis(100);
 const BITS_PER_SECOND: f64 = 10e6;
 
-/// The only task of each playbook, and how many MiB may arrive for it.
+/// Each playbook's only task, and the goal for MiB transferred to the host.
 const TASKS: [(&str, &str, Option<Goal>); 2] =
     [("a module of the core agent", "stat: {path: /srv}", Some(Goal::AtMost(2.0))), ("any other module", "find: {paths: /srv}", None)];
 
-/// Gathers facts and runs one task, each time on a host without an agent.
+/// Gathers facts and runs one task, each time on a host that does not have the agent yet.
 pub(crate) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start(1)?;
     let home = hosts.folder().join("home");
@@ -25,7 +26,7 @@ pub(crate) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
         let (mut times, mut sizes) = (Vec::new(), Vec::new());
         for _ in 0..rounds {
             hosts.reset()?;
-            // Without their sockets, the connections that stand are not found.
+            // Remove the control sockets to force new connections.
             let _ = std::fs::remove_dir_all(home.join(".cache/engine/ssh"));
             let (before, started) = (received()?, Instant::now());
             let run = Program::engine(["apply", "--yes", "-i", &inventory], &home, &home).run();

@@ -1,4 +1,4 @@
-//! How many round trips a playbook takes: the time that a delayed link adds, by its delay.
+//! Counts a playbook's round trips by dividing the time that a delayed link adds by its latency.
 
 use crate::Failure;
 use crate::peers::mitogen;
@@ -13,20 +13,22 @@ use std::time::{Duration, Instant};
 use tests::Hosts;
 use tests::program::{built, repository};
 
-/// What is applied one after another, and how many round trips it may take on each host: the first time, connecting anew, over a connection
-/// that stands; then by mitogen, which always connects.
+/// The runs, in order, and the round trips that each may take per host: the first apply, a rerun
+/// with new connections, a rerun with open connections, and a rerun by Mitogen, which always
+/// connects.
 ///
-/// Three of them ssh takes until a first answer over any connection: it opens a channel, the command starts, and only then does sshd let
-/// input in, so that nothing is gained by sending it ahead. One more goes for each step that needs answers of its own host or of others,
-/// and one to write down how the run ended everywhere.
+/// On any connection, ssh needs three round trips for the first response: it opens a channel, the
+/// command starts, and only then does sshd accept input, so sending input early gains nothing. Each
+/// step that needs results from its own or another host adds one, and so does recording the outcome
+/// of the run on all hosts.
 const RUNS: [(&str, Option<f64>); 4] =
     [("first apply", Some(26.0)), ("again, connecting", Some(15.0)), (CONNECTED, Some(10.0)), ("again, by mitogen", None)];
 const CONNECTED: &str = "again, connected";
 
-/// How many times as many round trips mitogen must take as the program over connections that stand.
-const BY_MITOGEN: Goal = Goal::AtLeast(3.0);
+/// The goal for Mitogen's round trips, relative to engine's with open connections.
+const MITOGEN_ROUND_TRIP_RATIO: Goal = Goal::AtLeast(3.0);
 
-/// Applies the usual tasks over a link with this delay and over one without.
+/// Applies the standard tasks over a link with this delay and over one without.
 pub(crate) fn measure(count: usize, delay: Duration, rounds: usize, programs: &Path) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start_with(count, &["python3", "python3-apt"])?;
     let strategies = mitogen(programs)?;
@@ -38,7 +40,7 @@ pub(crate) fn measure(count: usize, delay: Duration, rounds: usize, programs: &P
             let inventory = delayed(&hosts, delay, None, &home)?;
             for (number, ((name, most), times)) in RUNS.iter().zip(times).enumerate() {
                 if number == 1 {
-                    // Without their sockets, the connections that stand are not found.
+                    // Remove the control sockets to force new connections.
                     let _ = std::fs::remove_dir_all(home.join(".cache/engine/ssh"));
                 }
                 let mut command = Command::new(if most.is_some() { built("engine") } else { programs.join("ansible-playbook") });
@@ -67,12 +69,13 @@ pub(crate) fn measure(count: usize, delay: Duration, rounds: usize, programs: &P
         let row = Row::new(*name).figure("no delay", near[run], "s", None);
         let row = row.figure(format!("{} ms", delay.as_millis()), far[run], "s", None);
         let row = row.figure("round trips", trips(run), "", most.map(Goal::AtMost));
-        if most.is_some() { row } else { row.figure("of engine's", trips(run) / connected, "x", Some(BY_MITOGEN)) }
+        if most.is_some() { row } else { row.figure("of engine's", trips(run) / connected, "x", Some(MITOGEN_ROUND_TRIP_RATIO)) }
     };
     Ok(RUNS.iter().enumerate().map(row).collect())
 }
 
-/// An inventory of the hosts behind a link with this delay, and so many bits a second, in a folder that it makes.
+/// Creates `home` and writes an inventory there that reaches the hosts over a link with this delay
+/// and `rate` in bits per second.
 pub(super) fn delayed(hosts: &Hosts, delay: Duration, rate: Option<f64>, home: &Path) -> Result<PathBuf, Failure> {
     std::fs::create_dir_all(home)?;
     let rate = rate.map(|rate| format!(" {rate}")).unwrap_or_default();
@@ -84,24 +87,25 @@ pub(super) fn delayed(hosts: &Hosts, delay: Duration, rate: Option<f64>, home: &
     Ok(inventory)
 }
 
-/// Carries a connection for ssh, and holds every piece for a while each way. `rate` is in bits a second.
+/// Relays an ssh connection, delaying each chunk by `hold` in both directions. `rate` is in bits
+/// per second.
 pub(crate) fn relay(host: &str, port: u16, hold: Duration, rate: Option<f64>) -> Result<bool, Failure> {
     let far = TcpStream::connect((host, port))?;
     far.set_nodelay(true)?;
     let (from, to) = (far.try_clone()?, far.try_clone()?);
-    let back = thread::spawn(move || carry(from, std::io::stdout(), hold, rate));
-    carry(std::io::stdin(), to, hold, rate);
+    let back = thread::spawn(move || forward_delayed(from, std::io::stdout(), hold, rate));
+    forward_delayed(std::io::stdin(), to, hold, rate);
     let _ = far.shutdown(std::net::Shutdown::Write);
     let _ = back.join();
     Ok(true)
 }
 
-fn carry(mut from: impl Read + Send + 'static, mut to: impl Write, hold: Duration, rate: Option<f64>) {
+fn forward_delayed(mut from: impl Read + Send + 'static, mut to: impl Write, hold: Duration, rate: Option<f64>) {
     let (pieces, held) = channel::<(Instant, Vec<u8>)>();
     thread::spawn(move || {
         let (mut buffer, mut free) = (vec![0; 64 << 10], Instant::now());
         while let Ok(length @ 1..) = from.read(&mut buffer) {
-            // The link takes one piece after another.
+            // The link transmits one chunk at a time.
             free = free.max(Instant::now()) + rate.map_or(Duration::ZERO, |rate| Duration::from_secs_f64(length as f64 * 8.0 / rate));
             if pieces.send((free + hold, buffer[..length].to_vec())).is_err() {
                 return;

@@ -1,4 +1,5 @@
-//! Many names of the same few hosts: what connecting to a large fleet costs, which no simulated one shows, and what of it a worker takes over.
+//! Uses many aliases of a few real hosts to measure the connection cost of a large fleet, which
+//! simulated hosts do not show, and how much of that cost a worker takes over.
 
 use crate::Failure;
 use crate::report::{Goal, Row, median};
@@ -10,16 +11,16 @@ use tests::Hosts;
 use tests::bus::Bus;
 use tests::program::built;
 
-/// How many times as long as `ssh host true` for each name a plan may take.
-const LONGEST: Goal = Goal::AtMost(1.3);
-/// What the controller may need: so many MiB, and so much more for each name.
-const MEMORY: (f64, f64) = (20.0, 0.5);
-/// What of its own work a controller may keep that has a worker.
-const SHARE: Goal = Goal::AtMost(0.1);
-/// How many names are connected to at a time.
+/// The goal for a plan's duration, relative to running `ssh host true` for each alias.
+const MAX_TIME_RATIO: Goal = Goal::AtMost(1.3);
+/// The controller's memory budget in MiB: a base amount and an amount per alias.
+const MEMORY_BUDGET_MIB: (f64, f64) = (20.0, 0.5);
+/// The fraction of its CPU time that the controller may still use when it has a worker.
+const MAX_CONTROLLER_SHARE: Goal = Goal::AtMost(0.1);
+/// The number of concurrent connections.
 const FORKS: usize = 20;
 
-/// Plans a few tasks for `names` names of `count` hosts.
+/// Plans a few tasks for `names` aliases of `count` hosts.
 pub(crate) fn measure(count: usize, names: usize, rounds: usize) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start(count)?;
     let home = hosts.folder().join("home");
@@ -28,7 +29,7 @@ pub(crate) fn measure(count: usize, names: usize, rounds: usize) -> Result<Vec<R
     std::fs::write(&inventory, aliases(&hosts, names))?;
     let tasks = "    - file: {path: /srv, state: directory}\n    - copy: {content: \"1\\n\", dest: /srv/one}\n    - ping:\n";
     std::fs::write(&playbook, format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}"))?;
-    // Hosts that have the agent and the file: what is measured is what every further plan takes.
+    // Install the agent and the file first, so that only the cost of subsequent plans is measured.
     run(Command::new(built("engine")).args(["apply", "--yes", "-i"]).arg(hosts.folder().join("inventory.yaml")).arg(&playbook), &home)?;
     let config = hosts.ssh_config();
     let line =
@@ -36,7 +37,7 @@ pub(crate) fn measure(count: usize, names: usize, rounds: usize) -> Result<Vec<R
     let [mut ssh, mut own, mut memory] = [const { Vec::new() }; 3];
     for _ in 0..rounds {
         ssh.push(run(Command::new("sh").args(["-c", &line]), &home)?.0);
-        // Without their sockets, the connections that stand are not found.
+        // Remove the control sockets to force new connections.
         let _ = std::fs::remove_dir_all(home.join(".cache/engine/ssh"));
         let mut plan = Command::new("/usr/bin/time");
         plan.args(["-f", "%M KiB at most"]).arg(built("engine")).args(["plan", "--forks", &FORKS.to_string(), "-i"]);
@@ -52,18 +53,19 @@ pub(crate) fn measure(count: usize, names: usize, rounds: usize) -> Result<Vec<R
         Row::new(format!("work of the controller for each of {names} names"))
             .figure("by ssh", each(alone), "ms", None)
             .figure("with a worker", each(helped), "ms", None)
-            .figure("of it", helped / alone, "x", Some(SHARE)),
+            .figure("of it", helped / alone, "x", Some(MAX_CONTROLLER_SHARE)),
         Row::new(format!("{names} times `ssh host true`")).figure("time", ssh, "s", None),
-        Row::new(format!("plan for {names} names")).figure("time", own, "s", None).figure("of ssh", own / ssh, "x", Some(LONGEST)).figure(
+        Row::new(format!("plan for {names} names")).figure("time", own, "s", None).figure("of ssh", own / ssh, "x", Some(MAX_TIME_RATIO)).figure(
             "memory",
             memory,
             "MiB",
-            Some(Goal::AtMost(MEMORY.0 + MEMORY.1 * names as f64)),
+            Some(Goal::AtMost(MEMORY_BUDGET_MIB.0 + MEMORY_BUDGET_MIB.1 * names as f64)),
         ),
     ])
 }
 
-/// How many seconds processors work for the controller of a plan, by ssh and with a worker on a bus.
+/// Returns the controller's CPU seconds for a plan over ssh, and for a plan through a worker on a
+/// bus.
 fn work(hosts: &Hosts, home: &Path, inventory: &Path, playbook: &Path) -> Result<(f64, f64), Failure> {
     let bus = Bus::at("127.0.0.1", 1).ok_or("there is no NATS server")?;
     bus.introduce(&["desk"], &["worker"]);
@@ -80,7 +82,7 @@ fn work(hosts: &Hosts, home: &Path, inventory: &Path, playbook: &Path) -> Result
     Ok((taken[0], taken[1]))
 }
 
-/// An inventory of so many names for the hosts, in turn.
+/// Builds an inventory of `names` aliases, assigned to the hosts round-robin.
 fn aliases(hosts: &Hosts, names: usize) -> String {
     let own = hosts.inventory("root");
     let mut text = own.split_inclusive("  hosts:\n").next().unwrap_or_default().to_owned();
@@ -90,7 +92,7 @@ fn aliases(hosts: &Hosts, names: usize) -> String {
     text
 }
 
-/// Seconds that a command takes, and what it says.
+/// Runs a command and returns its duration in seconds and its output.
 fn run(command: &mut Command, home: &Path) -> Result<(f64, String), Failure> {
     let start = Instant::now();
     let output = command.env("HOME", home).env_remove("XDG_RUNTIME_DIR").stdin(Stdio::null()).output()?;

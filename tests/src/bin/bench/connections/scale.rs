@@ -1,4 +1,4 @@
-//! Plans for large fleets: many hosts that only answer, so that what is measured is the controller.
+//! Plans for large fleets. The hosts are simulated, so only the controller is measured.
 
 use crate::fleet;
 use crate::report::{Goal, Row};
@@ -12,12 +12,12 @@ use std::time::Instant;
 
 const TASKS: usize = 100;
 
-/// How much longer per host a plan may take for a hundred times the hosts.
+/// How much the time per host may grow with a hundred times as many hosts.
 const GROWTH: Goal = Goal::AtMost(1.2);
-/// What a plan may take for each host: milliseconds, and KiB of memory, the program's own included.
-const MOST: [Goal; 2] = [Goal::AtMost(6.0), Goal::AtMost(209.0)];
+/// Per-host limits: milliseconds, and KiB of memory including the program's base usage.
+const PER_HOST_GOALS: [Goal; 2] = [Goal::AtMost(6.0), Goal::AtMost(209.0)];
 
-/// The kinds of tasks, in turn.
+/// Task templates, used round-robin.
 const KINDS: [&str; 10] = [
     "file: {path: \"/srv/{{ region }}/folder-NUMBER\", state: directory, mode: '0755'}",
     "copy: {content: \"port {{ limits.files }} of {{ region }}\\n\", dest: \"/srv/{{ region }}/copy-NUMBER\"}",
@@ -31,7 +31,7 @@ const KINDS: [&str; 10] = [
     "assert: {that: [threshold | int > 1000, region is defined]}",
 ];
 
-/// Plans a hundred tasks for so many hosts, and for a tenth and a hundredth of them.
+/// Plans a hundred tasks for `hosts` hosts, and for a tenth and a hundredth as many.
 pub(crate) fn measure(hosts: usize) -> Result<Vec<Row>, Failure> {
     let folder = tempfile::tempdir()?;
     playbook(folder.path())?;
@@ -42,15 +42,15 @@ pub(crate) fn measure(hosts: usize) -> Result<Vec<Row>, Failure> {
         let (seconds, memory) = plan(&built("engine"), folder.path())?;
         let each = seconds * 1000.0 / count as f64;
         let growth = each / *first.get_or_insert(each);
-        // What every run takes, however few hosts there are, is not what is measured.
+        // Goals apply only to the largest fleet, so that fixed startup costs do not dominate.
         let wanted = |goal| (count == hosts).then_some(goal);
         rows.push(
             Row::new(format!("{count} hosts"))
                 .figure("time", seconds, "s", None)
-                .figure("a host", each, "ms", wanted(MOST[0]))
+                .figure("a host", each, "ms", wanted(PER_HOST_GOALS[0]))
                 .figure("of the first", growth, "x", wanted(GROWTH))
                 .figure("memory", memory / 1024.0, "MiB", None)
-                .figure("for a host", memory / count as f64, "KiB", wanted(MOST[1])),
+                .figure("for a host", memory / count as f64, "KiB", wanted(PER_HOST_GOALS[1])),
         );
     }
     Ok(rows)
@@ -61,14 +61,14 @@ pub(crate) fn playbook(folder: &Path) -> std::io::Result<()> {
     let mut text = String::from("- hosts: all\n  gather_facts: false\n  tasks:\n");
     for number in 0..TASKS {
         let kind = KINDS[number % KINDS.len()].replace("NUMBER", &number.to_string());
-        // Writing into memory cannot fail.
+        // Writing to a `String` cannot fail.
         let _ = writeln!(text, "    - name: Task {number}\n      {kind}");
     }
     fs::write(folder.join("site.yaml"), text)?;
     fs::write(folder.join("service.j2"), "[service]\nregion = {{ region }}\n{% for server in ntp %}\nntp = {{ server }}\n{% endfor %}\n")
 }
 
-/// Seconds that a plan takes, and the KiB of memory that it has at most.
+/// Runs a plan and returns its duration in seconds and its peak memory in KiB.
 pub(crate) fn plan(engine: &Path, folder: &Path) -> Result<(f64, f64), Failure> {
     let said = folder.join("time");
     let mut command = Command::new("/usr/bin/time");

@@ -1,4 +1,5 @@
-//! Hosts behind workers: the same applies as over ssh, and what a controller does for each host of a very large fleet.
+//! Hosts behind workers: apply times compared with ssh, and the controller's per-host cost for a
+//! very large fleet.
 
 use crate::fleet::logins;
 use crate::report::{Goal, Row, median, note};
@@ -9,11 +10,11 @@ use tests::bus::{Bus, Running};
 use tests::program::{built, repository};
 use tests::{Failure, Hosts, inventories, soon};
 
-/// How many times as long as over open connections of ssh an apply may take.
-const OF_SSH: Goal = Goal::AtMost(1.3);
-/// How much more a controller may do for each host of a hundred times as many.
+/// The goal for an apply's duration, relative to an apply over open ssh connections.
+const MAX_RATIO_TO_SSH: Goal = Goal::AtMost(1.3);
+/// How much the controller's CPU time per host may grow with a hundred times as many hosts.
 const GROWTH: Goal = Goal::AtMost(1.2);
-/// The tasks for fleets that only answer.
+/// The playbook for simulated fleets.
 const TASKS: &str = "\
 - hosts: all
   gather_facts: false
@@ -26,28 +27,29 @@ const TASKS: &str = "\
     - assert: {that: seen.stat.exists}
 ";
 
-/// Applies the usual tasks to four hosts both ways, and plans a few for so many hosts that only answer, and for fewer.
+/// Applies the standard tasks to four hosts over ssh and over the bus, then plans a few tasks for
+/// up to `hosts` simulated hosts.
 pub(crate) fn measure(hosts: usize, workers: usize, rounds: usize) -> Result<Vec<Row>, Failure> {
     let mut rows = vec![applies(rounds)?];
     rows.extend(fleets(hosts, workers)?);
     Ok(rows)
 }
 
-/// Hosts that answer in a process of their own.
-struct Answering(Child);
+/// A separate process that simulates hosts.
+struct SimulatedHosts(Child);
 
-impl Answering {
-    /// Behind the worker with this home folder.
-    fn new(home: &Path) -> Result<Answering, Failure> {
+impl SimulatedHosts {
+    /// Starts the hosts behind the worker with this home directory.
+    fn new(home: &Path) -> Result<SimulatedHosts, Failure> {
         let socket = home.join(logins::MASTER);
         let line = Command::new(std::env::current_exe()?).args(["fleet", "--logins"]).arg(&socket).stdin(Stdio::null()).spawn();
-        let answering = Answering(line?);
+        let answering = SimulatedHosts(line?);
         soon(|| socket.exists().then_some(())).ok_or("hosts that only answer do not begin to")?;
         Ok(answering)
     }
 }
 
-impl Drop for Answering {
+impl Drop for SimulatedHosts {
     fn drop(&mut self) {
         let _ = (self.0.kill(), self.0.wait());
     }
@@ -57,7 +59,7 @@ fn name(worker: usize) -> String {
     format!("worker-{worker}")
 }
 
-/// Starts so many workers on a bus, which the controller `desk` may use.
+/// Starts `workers` workers on the bus and authorizes the controller `desk` to use them.
 fn start(bus: &Bus, workers: usize) -> Vec<Running> {
     let names: Vec<String> = (0..workers).map(name).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
@@ -65,7 +67,8 @@ fn start(bus: &Bus, workers: usize) -> Vec<Running> {
     names.iter().map(|name| bus.work(name, &["worker"])).collect()
 }
 
-/// Applies the usual tasks with another port each time, by turns over ssh and over the bus, while all connections stay open.
+/// Applies the standard tasks alternately over ssh and over the bus, with a different port each
+/// time. All connections stay open.
 fn applies(rounds: usize) -> Result<Row, Failure> {
     let hosts = Hosts::start(4)?;
     let bus = Bus::at("127.0.0.1", 1).ok_or("there is no NATS server")?;
@@ -88,21 +91,21 @@ fn applies(rounds: usize) -> Result<Row, Failure> {
     }
     let [ssh, over] = taken.map(median);
     let row = Row::new("twenty tasks on four hosts").figure("by ssh", ssh, "s", None).figure("over the bus", over, "s", None);
-    Ok(row.figure("of ssh", over / ssh, "x", Some(OF_SSH)))
+    Ok(row.figure("of ssh", over / ssh, "x", Some(MAX_RATIO_TO_SSH)))
 }
 
-/// Plans for fleets that only answer, each ten times as large as the one before.
+/// Plans for simulated fleets, each ten times as large as the previous one.
 fn fleets(hosts: usize, workers: usize) -> Result<Vec<Row>, Failure> {
     let bus = Bus::at("127.0.0.1", 1).ok_or("there is no NATS server")?;
     let ssh = logins::program(&bus.path(""))?;
     drop(start(&bus, workers));
-    let _answering = (0..workers).map(|number| Answering::new(&bus.path(&name(number)))).collect::<Result<Vec<_>, _>>()?;
+    let _answering = (0..workers).map(|number| SimulatedHosts::new(&bus.path(&name(number)))).collect::<Result<Vec<_>, _>>()?;
     let desk = bus.path("desk");
     let (mut rows, mut first) = (Vec::new(), None);
-    // What every run takes, however few hosts there are, is not what is measured.
+    // A one-host run gives the fixed cost, which is subtracted from the others.
     let mut least = 0.0;
     for count in [1, (hosts / 100).max(10), (hosts / 10).max(10), hosts] {
-        // New ones, which hold no connection yet.
+        // Start new workers, so that no connections are open.
         let _workers = start(&bus, workers);
         inventories::write(&desk, count)?;
         std::fs::write(desk.join("site.yaml"), TASKS)?;
@@ -126,7 +129,7 @@ fn fleets(hosts: usize, workers: usize) -> Result<Vec<Row>, Failure> {
     Ok(rows)
 }
 
-/// How many seconds processors work for the controller of a plan, and the KiB of memory that it has at most.
+/// Runs a plan and returns the controller's CPU seconds and its peak memory in KiB.
 fn plan(desk: &Path, ssh: &Path, bus: &Bus) -> Result<(f64, f64), Failure> {
     let said = desk.join("time");
     let mut line = Command::new("/usr/bin/time");
@@ -141,7 +144,7 @@ fn plan(desk: &Path, ssh: &Path, bus: &Bus) -> Result<(f64, f64), Failure> {
     }
 }
 
-/// Runs a line as the controller.
+/// Runs a command in the controller's environment.
 fn run(line: &mut Command, bus: &Bus) -> Result<(), Failure> {
     let output =
         line.env("HOME", bus.path("desk")).env_remove("XDG_RUNTIME_DIR").env_remove("XDG_CONFIG_HOME").stdin(Stdio::null()).output()?;

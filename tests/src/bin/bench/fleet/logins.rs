@@ -1,5 +1,5 @@
-//! The same hosts as `ssh` reaches them: a stand-in for it logs in to every host at once, since its master is one socket for them all. What is
-//! said there is OpenSSH's `PROTOCOL.mux`.
+//! Simulated hosts reached through a fake `ssh`. Logins are instant, because one socket acts as the
+//! control master for all hosts. It implements OpenSSH's `PROTOCOL.mux`.
 
 use super::host;
 use ::tests::Failure;
@@ -22,22 +22,24 @@ const EXIT_MESSAGE: u32 = 0x8000_0004;
 const ALIVE: u32 = 0x8000_0005;
 const SESSION_OPENED: u32 = 0x8000_0006;
 
-/// The name of the socket of all masters.
+/// The file name of the shared control socket.
 pub(crate) const MASTER: &str = "master";
 
-/// What a host says that has the agent already.
+/// The startup output of a host that already has the agent.
 const STARTED: &str = "\nENGINE-AGENT begun\nENGINE-AGENT have\n";
 
-/// What stands in for `ssh`, as a program in a folder: the master of each host is the socket [`MASTER`] in the home folder of who connects.
+/// Writes a fake `ssh` to `folder`. It links each host's control socket to [`MASTER`] in the
+/// caller's home directory.
 pub(crate) fn program(folder: &Path) -> io::Result<PathBuf> {
     let program = folder.join("ssh");
-    // It is called with `-M -N -f -S SOCKET` first, and with `-S SOCKET -O exit` at the end.
+    // It is called with `-M -N -f -S SOCKET` to connect, and with `-S SOCKET -O exit` to
+    // disconnect.
     fs::write(&program, format!("#!/bin/sh\n[ \"$1\" != -M ] || exec ln -s \"$HOME/{MASTER}\" \"$5\"\n"))?;
     fs::set_permissions(&program, fs::Permissions::from_mode(0o755))?;
     Ok(program)
 }
 
-/// Has hosts answer at such a socket for as long as this process lives.
+/// Serves the shared control socket until the process exits.
 pub(crate) fn listen(socket: &Path) -> Result<(), Failure> {
     super::serve(socket, master)
 }
@@ -49,32 +51,32 @@ async fn master(mut client: UnixStream) -> io::Result<()> {
         client.read_exact(&mut packet).await?;
         let number = |at: usize| packet.get(at..at + 4).and_then(|part| part.try_into().ok()).map_or(0, u32::from_be_bytes);
         match number(0) {
-            HELLO => tell(&mut client, &[HELLO, VERSION]).await?,
-            ALIVE_CHECK => tell(&mut client, &[ALIVE, number(4), std::process::id()]).await?,
+            HELLO => send_packet(&mut client, &[HELLO, VERSION]).await?,
+            ALIVE_CHECK => send_packet(&mut client, &[ALIVE, number(4), std::process::id()]).await?,
             NEW_SESSION => {
-                let (input, output) = (file(&client).await?, file(&client).await?);
-                // Nothing is said there.
-                drop(file(&client).await?);
-                tell(&mut client, &[SESSION_OPENED, number(4), 0]).await?;
+                let (input, output) = (receive_fd(&client).await?, receive_fd(&client).await?);
+                // The third descriptor is stderr, which is unused.
+                drop(receive_fd(&client).await?);
+                send_packet(&mut client, &[SESSION_OPENED, number(4), 0]).await?;
                 let (input, mut output) = (pipe::Receiver::from_owned_fd(input)?, pipe::Sender::from_owned_fd(output)?);
                 output.write_all(STARTED.as_bytes()).await?;
-                // It ends when nobody speaks to it any more.
+                // The session ends when the client disconnects.
                 let _ = host(input, output).await;
-                return tell(&mut client, &[EXIT_MESSAGE, 0, 0]).await;
+                return send_packet(&mut client, &[EXIT_MESSAGE, 0, 0]).await;
             }
             other => return Err(io::Error::other(format!("nobody here understands {other:#x}"))),
         }
     }
 }
 
-async fn tell(client: &mut UnixStream, numbers: &[u32]) -> io::Result<()> {
+async fn send_packet(client: &mut UnixStream, numbers: &[u32]) -> io::Result<()> {
     let length = (numbers.len() * 4) as u32;
     let packet: Vec<u8> = [&[length], numbers].concat().iter().flat_map(|number| number.to_be_bytes()).collect();
     client.write_all(&packet).await
 }
 
-/// An open file that comes with the next byte.
-async fn file(client: &UnixStream) -> io::Result<OwnedFd> {
+/// Receives the file descriptor that is passed with the next byte.
+async fn receive_fd(client: &UnixStream) -> io::Result<OwnedFd> {
     let receive = || {
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
         let (mut byte, mut control) = ([0], RecvAncillaryBuffer::new(&mut space));
