@@ -1,4 +1,4 @@
-//! Reports: plans and runs for people and for programs. They only render.
+//! Renders plans and runs for people and for programs.
 
 mod alike;
 pub mod ansible;
@@ -14,6 +14,6 @@ pub mod resume_hint;
 pub(crate) mod terminal;
 pub mod tree;
 
-// Earlier names of these modules, for programs that use them.
+// Former names of these modules, kept for compatibility.
 pub use self::plan::{html, junit, markdown, text as plan_text};
 pub use self::{ansible as familiar, resume_hint as undone};

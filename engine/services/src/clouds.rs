@@ -1,4 +1,4 @@
-//! Services that have machines, and hold more than these.
+//! Clients for cloud providers and virtualisation platforms.
 
 pub mod aws;
 pub mod azure;

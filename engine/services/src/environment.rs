@@ -1,10 +1,11 @@
-//! What a client takes from around it.
+//! The environment that service clients run in.
 
 use host::clients::http::Connections;
 use std::collections::HashMap;
 use std::path::PathBuf;
 
-/// Variables by name, `HOME` among them; and the connections of those who ask with it.
+/// Environment variables, including `HOME`, and a connection pool shared by the clients that use
+/// them.
 #[derive(Clone, Default)]
 pub struct Environment {
     variables: HashMap<String, String>,
@@ -44,7 +45,7 @@ impl Environment {
         self.get(name).is_some_and(|value| matches!(value.to_ascii_lowercase().as_str(), "true" | "1" | "yes" | "on"))
     }
 
-    /// Converts a text to a path, expanding a leading `~/` by `HOME`.
+    /// Converts a string to a path, expanding a leading `~/` with `HOME`.
     pub fn path(&self, written: &str) -> PathBuf {
         match (written.strip_prefix("~/"), self.get("HOME")) {
             (Some(rest), Some(home)) => PathBuf::from(home).join(rest),

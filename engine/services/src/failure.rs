@@ -1,44 +1,44 @@
-//! What went wrong with a service: what, where, and what to do.
+//! The error type for service requests.
 
-/// Why there is no answer that can be used.
+/// A failed request, with details and a hint for the user.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Failure {
-    /// What is wrong, in one sentence.
+    /// A one-sentence description of the problem.
     pub summary: String,
-    /// The service's own words, and other facts.
+    /// The service's error message and other details.
     pub notes: Vec<String>,
-    /// What to do.
+    /// A suggested fix.
     pub hint: Option<String>,
-    /// The service's name for the error.
+    /// The service's error code.
     pub code: Option<String>,
-    /// The status of the answer, if there was one.
+    /// The HTTP status, if there was a response.
     pub status: Option<u16>,
 }
 
-/// The answer of a service, or why there is none.
+/// The result of a service request.
 pub type Result<T, E = Box<Failure>> = std::result::Result<T, E>;
 
 impl Failure {
-    /// A failure in one sentence.
+    /// Creates a failure from a one-sentence summary.
     pub fn new(summary: impl Into<String>) -> Failure {
         Failure { summary: summary.into(), ..Failure::default() }
     }
 
-    /// Adds a fact.
+    /// Adds a note.
     #[must_use]
     pub fn note(mut self, note: impl Into<String>) -> Failure {
         self.notes.push(note.into());
         self
     }
 
-    /// Says what to do.
+    /// Sets the hint.
     #[must_use]
     pub fn hint(mut self, hint: impl Into<String>) -> Failure {
         self.hint = Some(hint.into());
         self
     }
 
-    /// Names the error as the service does.
+    /// Sets the service's error code.
     #[must_use]
     pub fn code(mut self, code: impl Into<String>) -> Failure {
         self.code = Some(code.into());

@@ -1,7 +1,8 @@
-//! Asks the services that hosts and secrets come from, with their own ways to prove who asks. Nothing here knows of inventories or lookups.
+//! Clients and authentication for the services that provide hosts and secrets. This crate is
+//! independent of inventories and lookups.
 //!
-//! What a client takes from around it (variables, the home folder, the clock) is an [`Environment`], so that nothing is asked but what that
-//! names.
+//! Clients get their environment variables and home directory from an [`Environment`], so they only
+//! contact the services that it configures.
 
 mod clouds;
 mod environment;

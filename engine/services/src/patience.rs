@@ -1,13 +1,13 @@
-//! Requests to services that may have too much to do: they are asked again, later and later.
+//! Retries requests with exponential backoff.
 
 use crate::{Environment, Failure, Result};
 use host::clients::http::{self, Request, Response, without_password};
 use std::time::Duration;
 
-/// How often one question is sent at most.
-const TRIES: u32 = 6;
-/// The longest pause before the next one; a service that wants a longer one has refused.
-const LONGEST: Duration = Duration::from_secs(60);
+/// The maximum number of attempts per request.
+const MAX_ATTEMPTS: u32 = 6;
+/// The longest delay before a retry. A longer `Retry-After` is treated as a final response.
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 
 /// Sends a request that is safe to repeat, whatever its method, and retries with backoff on 429, 500, 502, 503 and 504, and on responses
 /// that `busy` recognises as throttling.
@@ -35,12 +35,13 @@ pub(crate) fn ask_until(
         let wait = match answer {
             Ok(answer) => {
                 let Some(wait) = pause(&answer, busy(&answer), tries).filter(|_| !settled(&answer)) else { return Ok(answer) };
-                if tries == TRIES {
-                    return Err(Box::new(refusal(place, &answer, busy(&answer))));
+                if tries == MAX_ATTEMPTS {
+                    return Err(Box::new(retries_exhausted(place, &answer, busy(&answer))));
                 }
                 wait
             }
-            // The answer broke off: the next one may be whole. Who does not answer at all will not answer soon.
+            // A truncated response is worth retrying. An unreachable service is unlikely to recover
+            // soon.
             Err(http::Trouble::Broken { .. }) if tries < 3 => backoff(tries),
             Err(trouble) => return Err(Box::new(Failure::new(format!("no answer from {place}")).note(trouble.to_string()))),
         };
@@ -48,31 +49,31 @@ pub(crate) fn ask_until(
     }
 }
 
-/// The failure after the last try, with what the service says of it.
-fn refusal(place: &str, answer: &Response, busy: bool) -> Failure {
+/// Builds the failure for the last attempt, including the service's error message.
+fn retries_exhausted(place: &str, answer: &Response, busy: bool) -> Failure {
     let status = format!("{} {}", answer.status.unwrap_or_default(), answer.reason);
     let failure = match busy || matches!(answer.status, Some(429 | 503)) {
-        true => Failure::new(format!("{place} has too much to do, and said so {TRIES} times"))
+        true => Failure::new(format!("{place} has too much to do, and said so {MAX_ATTEMPTS} times"))
             .note(status)
             .hint("try again later, or ask for less at once"),
-        false => Failure::new(format!("{place} fails: it answered {status} {TRIES} times")),
+        false => Failure::new(format!("{place} fails: it answered {status} {MAX_ATTEMPTS} times")),
     };
     let said = String::from_utf8_lossy(&answer.body);
     let said = said.trim();
-    // Pages for browsers say nothing more.
+    // HTML error pages add nothing useful.
     let failure = if said.is_empty() || said.starts_with('<') { failure } else { failure.note(said.chars().take(300).collect::<String>()) };
     Failure { status: answer.status, ..failure }
 }
 
 /// Returns how long to wait before a retry, by `Retry-After` or backoff; `None` if the response is final or the wait would exceed
-/// `LONGEST`.
+/// `MAX_RETRY_DELAY`.
 fn pause(answer: &Response, busy: bool, tries: u32) -> Option<Duration> {
     if !busy && !matches!(answer.status, Some(429 | 500 | 502 | 503 | 504)) {
         return None;
     }
     let wanted = answer.header("retry-after").and_then(|seconds| seconds.trim().parse().ok()).map(Duration::from_secs);
     let pause = wanted.unwrap_or_else(|| backoff(tries));
-    (pause <= LONGEST).then_some(pause)
+    (pause <= MAX_RETRY_DELAY).then_some(pause)
 }
 
 /// Returns the exponential backoff with jitter after this many tries: at most 200 ms after the first, doubling each time.

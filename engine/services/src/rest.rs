@@ -1,4 +1,4 @@
-//! Services that are asked over HTTP and answer in JSON.
+//! A generic client for JSON APIs over HTTP.
 
 use crate::xml::Answer;
 use crate::{Environment, Failure, Result, patience};
@@ -7,25 +7,25 @@ use serde_json::Value as Json;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// One service, and who asks.
+/// A client for one service.
 pub struct Api<'a> {
-    /// What people call it.
+    /// The service's name in error messages.
     pub name: &'static str,
-    /// Where it is; paths come after that.
+    /// The base URL that paths are appended to.
     pub root: String,
-    /// What proves who asks, and other headers.
+    /// Request headers, including credentials.
     pub headers: Vec<(String, String)>,
-    /// Whether its certificate is checked.
+    /// Whether to verify the server's TLS certificate.
     pub validate_certs: bool,
-    /// A file of certificates to trust instead of the system's.
+    /// A CA bundle to use instead of the system's trust store.
     pub ca_path: Option<PathBuf>,
-    /// Files of the client's certificate and of its key, if that is another.
+    /// The paths of the client certificate and, if stored separately, its key.
     pub client_certificate: Option<(PathBuf, Option<PathBuf>)>,
-    /// Statuses that are final here, though for other services they pass.
+    /// Normally retryable HTTP statuses that are final for this service.
     pub settled: &'static [u16],
-    /// How long an answer may take.
+    /// The request timeout.
     pub timeout: Duration,
-    /// The process around.
+    /// The process environment.
     pub around: &'a Environment,
 }
 
@@ -55,7 +55,7 @@ impl<'a> Api<'a> {
     /// Sends a GET for a path below the base URL, or for a full URL, and returns the parsed JSON.
     ///
     /// # Errors
-    /// Nobody answers, the service refuses, or its answer is no JSON.
+    /// The service is unreachable, returns an error, or responds with invalid JSON.
     pub fn get(&self, path: &str) -> Result<Json> {
         crate::json(&self.ask("GET", path, None)?)
     }
@@ -68,7 +68,7 @@ impl<'a> Api<'a> {
     pub fn ask(&self, method: &str, path: &str, body: Option<(&str, String)>) -> Result<Response> {
         let root = self.root.trim_end_matches('/');
         let url = if path.starts_with("http") { path.to_owned() } else { format!("{root}{path}") };
-        // Who asks is told to this service alone, whatever an answer names as the next page.
+        // Never send credentials elsewhere, even if a response links to the next page there.
         let is_own = url.strip_prefix(root).is_some_and(|rest| rest.starts_with(['/', '?']));
         let mut headers = if is_own { self.headers.clone() } else { Vec::new() };
         headers.extend(body.iter().map(|(media, _)| ("Content-Type".to_owned(), (*media).to_owned())));
@@ -104,10 +104,12 @@ impl<'a> Api<'a> {
         }))
     }
 
-    /// Fetches pages starting at `path`: `next` handles each one and returns the next page's path, or `None` after the last.
+    /// Fetches pages starting at `path`: `next` handles each one and returns the next page's path,
+    /// or `None` after the last.
     ///
     /// # Errors
-    /// As [`Api::get`]; what `next` finds wrong; and a service that names the same next page for ever.
+    /// Same as [`Api::get`]. Also fails if `next` does, or if a page links to itself as the next
+    /// page.
     pub fn walk(&self, path: &str, mut next: impl FnMut(Json) -> Result<Option<String>>) -> Result<()> {
         let mut at = path.to_owned();
         loop {
@@ -151,7 +153,7 @@ fn error_message(body: &[u8]) -> String {
     let json: Json = serde_json::from_str(&text).unwrap_or_default();
     let places = ["/error/message", "/error_description", "/message", "/detail", "/errors/0/reason", "/error"];
     let said = places.iter().find_map(|place| json.pointer(place)?.as_str()).map(str::to_owned);
-    // Services that speak SOAP put their words into a fault.
+    // SOAP services put the message in a fault element.
     let fault = || {
         let answer = Answer::read(body).ok()?;
         let detail = || {

@@ -1,6 +1,8 @@
-//! Files that SOPS has encrypted: each value for itself, with one key that is encrypted for everybody who may read the file.
+//! Decrypts SOPS files. Each value is encrypted separately with a single data key, which is in turn
+//! encrypted for each recipient.
 //!
-//! Sources: <https://github.com/getsops/sops#encryption-protocol> and <https://github.com/getsops/sops#message-authentication-code>.
+//! Sources: <https://github.com/getsops/sops#encryption-protocol> and
+//! <https://github.com/getsops/sops#message-authentication-code>.
 
 mod age;
 mod data_key;
@@ -19,18 +21,19 @@ pub fn metadata(file: &Value) -> Option<&Value> {
     file.get("sops").filter(|data| data.get("mac").is_some() || data.get("lastmodified").is_some())
 }
 
-/// Decrypts a parsed SOPS file and verifies its MAC. Returns its data without the metadata, the decrypted values marked secret.
+/// Decrypts a parsed SOPS file and verifies its MAC. Returns its data without the metadata, with
+/// the decrypted values marked secret.
 ///
 /// # Errors
-/// No key of this machine opens it, or it was changed without its key.
+/// No available key decrypts the file, or the file was modified without its key.
 pub fn opened(file: &Value, around: &Environment) -> Result<Value> {
     let about = metadata(file).ok_or_else(|| Box::new(Failure::new("it is not encrypted by SOPS")))?;
     let key = data_key(about, around)?;
     let text = |name: &str| about.get(name).map(ToString::to_string).unwrap_or_default();
     let rules = Rules::of(about)?;
-    let mut opener = Opener { key: &key, code: Context::new(&SHA512), rules };
+    let mut opener = Decryptor { key: &key, code: Context::new(&SHA512), rules };
     if opener.rules.encrypted_only {
-        // So that it never fits a file where all values count.
+        // Keeps this MAC distinct from a MAC over all values.
         opener.code.update(digest(&SHA256, b"sops").as_ref());
     }
     let mut path = Vec::new();
@@ -51,7 +54,7 @@ pub fn opened(file: &Value, around: &Environment) -> Result<Value> {
     }
 }
 
-/// Which values have to be encrypted.
+/// The rules that select which values must be encrypted.
 struct Rules {
     encrypted_only: bool,
     suffixes: [Option<String>; 2],
@@ -77,7 +80,7 @@ impl Rules {
         })
     }
 
-    /// Whether a value at this place has to be encrypted. The later of the rules counts.
+    /// Returns whether the value at `path` must be encrypted. Later rules take precedence.
     fn wants(&self, path: &[String]) -> bool {
         let ends = |suffix: &String| path.iter().any(|name| name.ends_with(suffix.as_str()));
         let fits = |pattern: &fancy_regex::Regex| path.iter().any(|name| pattern.is_match(name).unwrap_or(false));
@@ -88,13 +91,13 @@ impl Rules {
     }
 }
 
-struct Opener<'a> {
+struct Decryptor<'a> {
     key: &'a [u8],
     code: Context,
     rules: Rules,
 }
 
-impl Opener<'_> {
+impl Decryptor<'_> {
     /// Decrypts a value recursively, adding its leaves to the MAC; `path` holds the keys that lead to it.
     fn value(&mut self, value: &Value, path: &mut Vec<String>) -> Result<Value> {
         match value {
@@ -107,7 +110,7 @@ impl Opener<'_> {
                 }
                 Ok(data.into())
             }
-            // Items of a list stand at the list's own place.
+            // List items share the path of the list.
             Value::List(items) => items.iter().map(|item| self.value(item, path)).collect::<Result<Vec<_>>>().map(Value::list),
             Value::Null => Ok(Value::Null),
             leaf => self.leaf(leaf, path),
@@ -119,7 +122,8 @@ impl Opener<'_> {
     fn leaf(&mut self, value: &Value, path: &[String]) -> Result<Value> {
         let text = value.as_str().unwrap_or_default();
         let sealed = text.starts_with("ENC[AES256_GCM,");
-        // The rules decide where the code does not cover what is not encrypted; elsewhere it finds every change.
+        // The rules only need checking if the MAC omits plain values. Otherwise the MAC detects any
+        // change.
         if self.rules.encrypted_only && !sealed && self.rules.wants(path) && !matches!(value.as_str(), Some("")) {
             return Err(Box::new(Failure::new(format!("`{}` should be encrypted, and is not", path.join(".")))));
         }

@@ -1,10 +1,11 @@
-//! Services of tests: they run on this machine, and answer as the real ones document it.
+//! Local mock HTTP services for tests.
 #![expect(clippy::unwrap_used, reason = "only tests use it")]
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::sync::{Arc, Mutex};
 
-/// A service that answers what `answer` makes of each request's target and body. Returns its address, and what it was asked.
+/// Starts a service that responds with `answer(target, body)`. Returns its URL and a log of the
+/// requests it receives.
 pub fn serve(answer: impl Fn(&str, &str) -> (u16, String) + Send + 'static) -> (String, Arc<Mutex<Vec<String>>>) {
     serve_with_headers(move |_, target, body| {
         let (status, text) = answer(target, body);
@@ -12,7 +13,8 @@ pub fn serve(answer: impl Fn(&str, &str) -> (u16, String) + Send + 'static) -> (
     })
 }
 
-/// The same for a service whose answers have headers of their own, or name its address: that comes first.
+/// Like [`serve`], but `answer` also receives the service's URL as its first argument, and returns
+/// additional response headers.
 pub fn serve_with_headers(
     answer: impl Fn(&str, &str, &str) -> (u16, String, String) + Send + 'static,
 ) -> (String, Arc<Mutex<Vec<String>>>) {

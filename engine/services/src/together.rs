@@ -1,11 +1,11 @@
-//! Several questions at once.
+//! Runs requests in parallel.
 
 use crate::Result;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Services limit how many questions one asker may have open.
-const MOST: usize = 16;
+/// Services limit the number of concurrent requests per client.
+const MAX_CONCURRENT_REQUESTS: usize = 16;
 
 /// Calls `ask` for each item on several threads, and returns the results in the order of the items. After a failure no more calls start.
 ///
@@ -25,13 +25,13 @@ pub fn side_by_side<I: Sync, T: Send>(items: &[I], ask: impl Fn(&I) -> Result<T>
         }
     };
     std::thread::scope(|threads| {
-        // This thread works, too.
-        for _ in 1..items.len().min(MOST) {
+        // The current thread is also a worker.
+        for _ in 1..items.len().min(MAX_CONCURRENT_REQUESTS) {
             threads.spawn(work);
         }
         work();
     });
-    // What was not asked any more comes after a failure.
+    // Skipped items always come after a failure, so they can be ignored.
     answers.into_iter().filter_map(|answer| answer.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner)).collect()
 }
 

@@ -1,4 +1,4 @@
-//! HashiCorp Vault and OpenBao, which has the same interface.
+//! A client for HashiCorp Vault and the API-compatible OpenBao.
 //!
 //! Source: <https://developer.hashicorp.com/vault/api-docs>.
 
@@ -8,38 +8,39 @@ use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Where a vault is, and how it is reached.
+/// Connection settings for a Vault server.
 #[derive(Clone, Default)]
 pub struct Server {
-    /// Its address.
+    /// The server's URL.
     pub url: String,
-    /// The namespace, if it has those.
+    /// The namespace, if the server uses namespaces.
     pub namespace: Option<String>,
-    /// A file of certificates to trust instead of the system's.
+    /// A CA bundle to use instead of the system's trust store.
     pub ca: Option<PathBuf>,
-    /// Whether its certificate is not looked at.
+    /// If true, the server's TLS certificate is not verified (insecure).
     pub unchecked: bool,
-    /// Files of the client's certificate and key.
+    /// The paths of the client certificate and key.
     pub certificate: Option<(PathBuf, Option<PathBuf>)>,
-    /// How long an answer may take.
+    /// The request timeout.
     pub timeout: Option<Duration>,
 }
 
-/// Somebody who asks a vault.
+/// A client for a Vault server.
 pub struct Session<'a> {
-    /// The vault.
+    /// The server.
     pub server: &'a Server,
-    /// The token that proves who asks.
+    /// The authentication token.
     pub token: Option<&'a str>,
-    /// The process around.
+    /// The process environment.
     pub around: &'a Environment,
 }
 
 impl Session<'_> {
-    /// Logs in at a path below `auth/`, such as `approle/login`. Returns the token and, if it expires, nine tenths of its lease duration.
+    /// Logs in at a path below `auth/`, such as `approle/login`. Returns the token and, if it
+    /// expires, 90% of its lease duration.
     ///
     /// # Errors
-    /// Nobody answers, or the vault refuses.
+    /// The server is unreachable or returns an error.
     pub fn log_in(&self, path: &str, fields: &[(&str, String)]) -> Result<(String, Option<Duration>)> {
         let body: serde_json::Map<String, Json> = fields.iter().map(|(name, value)| ((*name).to_owned(), json!(value))).collect();
         let answer = self.ask("POST", &format!("auth/{path}"), Some(body.into()))?.unwrap_or_default();
@@ -74,7 +75,8 @@ impl Session<'_> {
             timeout: self.server.timeout.unwrap_or(Duration::from_secs(30)),
             ..Request::get(&place)
         };
-        // 503 stands for a vault that is sealed, which does not pass by itself: https://developer.hashicorp.com/vault/api-docs#http-status-codes
+        // A sealed vault returns 503, and retrying does not unseal it:
+        // https://developer.hashicorp.com/vault/api-docs#http-status-codes
         let is_sealed = |answer: &Response| answer.status == Some(503) && String::from_utf8_lossy(&answer.body).contains("sealed");
         let answer = patience::ask_until(&request, self.around, is_sealed, |_| false)?;
         if is_sealed(&answer) {
@@ -83,7 +85,7 @@ impl Session<'_> {
         }
         let status = answer.status.unwrap_or_default();
         if status == 404 {
-            // A deleted version has metadata still.
+            // A deleted version still has metadata.
             return Ok(crate::json(&answer).ok().filter(|json| json.get("data").is_some_and(|data| !data.is_null())));
         }
         if (200..300).contains(&status) {

@@ -1,11 +1,11 @@
-//! Answers in XML.
+//! Reads XML responses.
 
 use host::formats::xml::tree::{Id, Name, Reading, Tree};
 
-/// The namespace of attributes that tell types.
-const INSTANCE: &str = "http://www.w3.org/2001/XMLSchema-instance";
+/// The namespace of `xsi:type` attributes.
+const XSI_NAMESPACE: &str = "http://www.w3.org/2001/XMLSchema-instance";
 
-/// An answer in XML.
+/// A parsed XML response.
 pub struct Answer {
     tree: Tree,
 }
@@ -17,7 +17,7 @@ impl Answer {
         Tree::parse(text, Reading { no_blanks: true, no_cdata: true }).map(|tree| Answer { tree })
     }
 
-    /// The outermost element.
+    /// Returns the root element.
     pub fn root(&self) -> Id {
         self.tree.root()
     }
@@ -27,7 +27,7 @@ impl Answer {
         self.tree.nodes[of].children.iter().filter_map(|id| Some((self.tree.name(*id)?.local.as_str(), *id)))
     }
 
-    /// The first element of that name in another one.
+    /// Returns the first child element of `of` with this name.
     pub fn child(&self, of: Id, name: &str) -> Option<Id> {
         self.children(of).find(|(known, _)| *known == name).map(|(_, id)| id)
     }
@@ -42,24 +42,24 @@ impl Answer {
         Some(self.content(self.at(path)?)).filter(|text| !text.is_empty())
     }
 
-    /// An attribute of an element, by its name with the prefix.
+    /// Returns an element's attribute by its qualified name.
     pub(crate) fn attribute(&self, of: Id, name: &str) -> Option<&str> {
         self.tree.attributes(of).iter().find(|(known, _)| known.written() == name).map(|(_, value)| value.as_str())
     }
 
     /// Returns the `xsi:type` of an element, without its namespace prefix.
     pub(crate) fn stated_type(&self, of: Id) -> Option<&str> {
-        let is_type = |name: &Name| name.local == "type" && name.space.as_deref() == Some(INSTANCE);
+        let is_type = |name: &Name| name.local == "type" && name.space.as_deref() == Some(XSI_NAMESPACE);
         let (_, kind) = self.tree.attributes(of).iter().find(|(name, _)| is_type(name))?;
         Some(kind.rsplit(':').next().unwrap_or(kind))
     }
 
-    /// All text in an element.
+    /// Returns an element's text.
     pub fn content(&self, of: Id) -> String {
         self.tree.text(of).unwrap_or_default()
     }
 
-    /// All text in an element and in those below it.
+    /// Returns the text of an element and all its descendants.
     pub(crate) fn all_text(&self, of: Id) -> String {
         self.tree.string(of)
     }

@@ -1,4 +1,5 @@
-//! An agent on a host, as the controller sees it: sends requests, receives responses, and sends content that the agent asks for.
+//! The controller's handle to an agent: sends requests, receives responses, and serves the content
+//! that the agent requests.
 
 pub(crate) mod approvals;
 pub(super) mod later_packages;
@@ -26,57 +27,58 @@ use std::time::Duration;
 use tokio::io::BufReader;
 use tokio::sync::{mpsc, oneshot, watch};
 
-/// The time limit for an agent to start, and to end.
-const GREETING: Duration = Duration::from_secs(60);
-const FAREWELL: Duration = Duration::from_secs(3);
-/// How long ssh may take to read what is sent to an agent.
-const HANDING_ON: Duration = Duration::from_millis(20);
+/// Timeouts for an agent to start and to exit.
+const START_TIMEOUT: Duration = Duration::from_secs(60);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
+/// The time allowed for ssh to read the last message to an agent.
+const SSH_FLUSH_TIMEOUT: Duration = Duration::from_millis(20);
 
-/// How much of an agent's output is read at once. This fits a usual response, and is little for thousands of hosts.
-const AT_ONCE: usize = 2048;
+/// The buffer size for an agent's output. It fits a typical response, yet is small enough for
+/// thousands of hosts.
+const READ_BUFFER_BYTES: usize = 2048;
 
-/// Stands for closing the agent's input.
+/// An empty frame, which closes the agent's stdin.
 const CLOSE: Vec<u8> = Vec::new();
 
-/// The ledger that a user keeps on a host.
+/// One user's ledger on a host.
 #[derive(Debug, Clone)]
 pub struct HostLedger {
     /// The user.
     pub user: String,
-    /// What is managed as this user.
+    /// The resources managed as this user.
     pub ledger: Ledger,
-    /// True if root keeps a ledger there too, which this user may not read.
+    /// True if root also has a ledger on the host that this user cannot read.
     pub roots: bool,
 }
 
-/// What answers the questions that an agent asks in the middle of a request.
+/// Handlers for the callbacks that an agent makes while running a request.
 #[derive(Clone, Default)]
 pub(crate) struct Callbacks {
     pub(crate) later_packages: Arc<LaterPackages>,
     pub(crate) approvals: Arc<Approvals>,
 }
 
-/// A running agent. Dropping it ends it.
+/// A running agent. Dropping it stops the agent.
 pub(crate) struct Agent {
-    /// What tells the files that it sees from those of other machines.
+    /// Identifies the agent's file system, to distinguish it from those of other machines.
     pub(crate) tree: String,
-    /// The user that it runs as.
+    /// The user that the agent runs as.
     pub(crate) user: String,
-    /// The handlers that the host had written down when the agent started.
+    /// The handlers that were pending on the host when the agent started.
     pub(crate) owed: Vec<PendingHandler>,
-    /// The result of the lock that it was started with.
+    /// The result of the lock request that the agent was started with.
     pub(crate) claimed: Option<LockAnswer>,
-    /// Messages for the user about what is stored there.
+    /// Messages for the user about the state stored on the host.
     pub(crate) notices: Vec<String>,
     link: Arc<Link>,
     frames: mpsc::Sender<Vec<u8>>,
     waiting: Arc<Mutex<Waiting>>,
     ended: watch::Receiver<bool>,
-    /// The names in its ledger, if they were asked for and nobody has taken them yet.
+    /// The prefetched names in the agent's ledger, until they are taken.
     names: Mutex<Option<Reply>>,
 }
 
-/// The reply to a question that was sent.
+/// The pending reply to a query.
 struct Reply(oneshot::Receiver<Result<FromAgent>>);
 
 impl Reply {
@@ -85,25 +87,25 @@ impl Reply {
     }
 }
 
-/// A request that waits for its response.
+/// A request that is awaiting its response.
 struct Running {
-    /// The ID that the caller gave to it.
+    /// The ID assigned by the caller.
     id: u64,
     reply: oneshot::Sender<Result<Response>>,
-    /// The changes that were told before the response.
+    /// Changes reported ahead of the response.
     early: Vec<Change>,
 }
 
-/// The requests that wait for a response.
+/// The requests that are awaiting a response.
 #[derive(Default)]
 struct Waiting {
     runs: HashMap<u64, Running>,
-    /// Requests that are answered in order.
+    /// Queries that the agent answers in order.
     asked: VecDeque<oneshot::Sender<Result<FromAgent>>>,
-    /// Requests that are answered at once, whatever is going on.
+    /// Queries that the agent answers immediately, even while it is busy.
     asked_at_once: VecDeque<oneshot::Sender<Result<FromAgent>>>,
     last: u64,
-    /// The reason why there will be no more responses.
+    /// Why no more responses will arrive.
     end: Option<Box<Diagnostic>>,
 }
 
@@ -117,8 +119,8 @@ impl Agent {
         callbacks: Callbacks,
     ) -> Result<Agent> {
         let Started { stdin, stdout, said, ending, full } = started;
-        let mut stdout = BufReader::with_capacity(AT_ONCE, stdout);
-        let hello = tokio::time::timeout(GREETING, frame(&mut stdout)).await;
+        let mut stdout = BufReader::with_capacity(READ_BUFFER_BYTES, stdout);
+        let hello = tokio::time::timeout(START_TIMEOUT, frame(&mut stdout)).await;
         let (user, owed, tree, claimed, notices) = match hello {
             Ok(Ok(Some(FromAgent::Hello { version, user, owed, tree, claimed, notices }))) if version == wire::VERSION => {
                 (user, owed, tree, claimed, notices)
@@ -135,7 +137,7 @@ impl Agent {
             Ok(Err(e)) => return Err(Box::new(ended(host, &said, ending, Some(&e)).await)),
             Err(_) => {
                 let error =
-                    Diagnostic::new(Kind::Unreachable, format!("the agent on {host} says nothing for {} seconds", GREETING.as_secs()));
+                    Diagnostic::new(Kind::Unreachable, format!("the agent on {host} says nothing for {} seconds", START_TIMEOUT.as_secs()));
                 return Err(Box::new(said.last_lines().into_iter().fold(error, Diagnostic::note)));
             }
         };
@@ -158,12 +160,12 @@ impl Agent {
         self.link.here
     }
 
-    /// Returns true if it still responds.
+    /// Returns true if the agent is still running.
     pub(crate) fn alive(&self) -> bool {
         !*self.ended.borrow() && lock(&self.waiting).end.is_none()
     }
 
-    /// Sends a request. The returned channel gives the response.
+    /// Sends a request. The response arrives on the returned channel.
     pub(crate) async fn ask(&self, mut request: Box<Request>) -> Result<oneshot::Receiver<Result<Response>>> {
         let (reply, answer) = oneshot::channel();
         {
@@ -177,7 +179,7 @@ impl Agent {
         }
         let (number, module) = (request.id, request.module.clone());
         match wire::encode(&ToAgent::Run(request)) {
-            // If this fails, the reader is about to report the reason to everyone.
+            // If this fails, the reader is about to report the cause to all pending requests.
             Ok(frame) => drop(self.frames.send(Compression::new(self.link.clone()).frame(frame)).await),
             Err(e) => {
                 lock(&self.waiting).runs.remove(&number);
@@ -196,8 +198,8 @@ impl Agent {
         }
     }
 
-    /// Has the agent record in its ledger that a run is over; `well` says that it succeeded on all hosts. Returns the reason if that could
-    /// not be recorded.
+    /// Records the end of a run in the agent's ledger; `well` means that it succeeded on all hosts.
+    /// Returns an error message if it could not be recorded.
     pub(crate) async fn close(&self, run: Run, well: bool) -> Result<Option<String>> {
         match self.question(&ToAgent::Close { run, well }).await? {
             FromAgent::Closed(trouble) => Ok(trouble),
@@ -256,7 +258,7 @@ impl Agent {
         }
     }
 
-    /// Rolls back the changes of a run that decide who can log in.
+    /// Rolls back a run's changes to login access.
     pub(crate) async fn put_back(&self, run: &str) -> Result<RollbackState> {
         match self.question(&ToAgent::PutBack(run.to_owned())).await? {
             FromAgent::Guard(guarded) => Ok(guarded),
@@ -264,13 +266,13 @@ impl Agent {
         }
     }
 
-    /// Tells the agent that the run succeeded on all hosts, so that it deletes what it kept for resuming.
+    /// Notifies the agent that the run succeeded on all hosts, so that it deletes its resume data.
     pub(crate) async fn forget(&self) {
-        // If this message is lost, the next run removes the rest.
+        // If this message is lost, the next run cleans up.
         let _ = self.send(&ToAgent::Forget).await;
     }
 
-    /// Tells the agent that the result of a failed step is final, so that a resumed run does not repeat it.
+    /// Marks a failed step's result as final, so that a resumed run does not repeat the step.
     pub(crate) async fn stand(&self, step: Box<Step>) {
         // If this message is lost, a resumed run repeats the step.
         let _ = self.send(&ToAgent::Stand(step)).await;
@@ -287,7 +289,7 @@ impl Agent {
         }
     }
 
-    /// The ledger of its user.
+    /// Reads the ledger of the agent's user.
     pub(crate) async fn ledger(&self, host: &str) -> Result<HostLedger> {
         match self.question(&ToAgent::ReadLedger).await? {
             FromAgent::Ledger { damaged: Some(why), .. } => Err(unreadable_ledger(host, &why)),
@@ -304,7 +306,8 @@ impl Agent {
         }
     }
 
-    /// Starts sending regular heartbeats that tell the agent that this run is alive, because a lost connection cannot be reported.
+    /// Starts sending heartbeats. The agent needs them to detect a lost connection, which cannot be
+    /// reported to it.
     pub(crate) fn beat(&self) {
         let frames = self.frames.downgrade();
         tokio::spawn(async move {
@@ -331,11 +334,11 @@ impl Agent {
         self.send_question(message).await?.awaited().await
     }
 
-    /// Sends a message other than a module request. Replies are matched to questions by their order.
+    /// Sends a message other than a module request. Replies are matched to queries by order.
     async fn send_question(&self, message: &ToAgent) -> Result<Reply> {
         let (reply, answer) = oneshot::channel();
-        let frame = framed(message)?;
-        // The order of the questions has to be that of the frames.
+        let frame = encode_frame(message)?;
+        // Queries must be queued in the same order as their frames.
         let permit = self.frames.reserve().await.map_err(|_| gone())?;
         {
             let mut waiting = lock(&self.waiting);
@@ -350,9 +353,9 @@ impl Agent {
         Ok(Reply(answer))
     }
 
-    /// Tells the agent not to start requests that were sent ahead of their turn.
+    /// Prevents the agent from starting requests that were pipelined ahead of their turn.
     pub(crate) async fn hold(&self) {
-        // An agent that has ended starts nothing either.
+        // An agent that has exited starts nothing anyway.
         let _ = self.send(&ToAgent::Hold).await;
     }
 
@@ -361,7 +364,7 @@ impl Agent {
         self.send(&ToAgent::PutOverlay(overlay)).await
     }
 
-    /// Tells the agent that these pending handlers have run, so that it drops them from its record.
+    /// Removes these pending handlers from the agent's record, because they have run.
     pub(crate) async fn settle(&self, done: Vec<PendingHandler>) {
         if self.alive() {
             // If this message is lost, the handlers run again, which is safer than not at all.
@@ -371,20 +374,21 @@ impl Agent {
 
     /// Queues a message for the agent without waiting for a reply. Fails only if it cannot be encoded.
     pub(super) async fn send(&self, message: &ToAgent) -> Result<()> {
-        let _ = self.frames.send(framed(message)?).await;
+        let _ = self.frames.send(encode_frame(message)?).await;
         Ok(())
     }
 
-    /// Stops the agent and waits up to `FAREWELL` for its exit. What still runs there is killed, because it would not notice the end of
-    /// this run.
+    /// Stops the agent and waits up to `EXIT_TIMEOUT` for it to exit. Anything it is still running is
+    /// killed, because it would not notice that the run has ended.
     pub(crate) async fn stop(&self) {
-        self.end(FAREWELL).await;
+        self.end(EXIT_TIMEOUT).await;
     }
 
-    /// Stops the agent at the end of the run. An idle agent on another machine is hardly waited for, which saves a round trip.
+    /// Stops the agent at the end of the run. Waits only briefly for an idle remote agent, which
+    /// saves a round trip.
     pub(crate) async fn leave(&self) {
         let done = lock(&self.waiting).runs.is_empty();
-        self.end(if done && !self.is_here() { HANDING_ON } else { FAREWELL }).await;
+        self.end(if done && !self.is_here() { SSH_FLUSH_TIMEOUT } else { EXIT_TIMEOUT }).await;
     }
 
     /// Sends `Stop`, or closes the agent's stdin if requests are still running, and waits up to `patience` for its exit.
@@ -397,7 +401,7 @@ impl Agent {
     }
 }
 
-/// The error for a ledger that exists but cannot be read.
+/// Returns the error for a ledger that exists but cannot be read.
 pub(crate) fn unreadable_ledger(host: &str, why: &str) -> Box<Diagnostic> {
     let error = Diagnostic::new(Kind::Failed, format!("what was applied to {host} is not known: {why}"));
     Box::new(error.hint("the next apply keeps that file under another name and begins a new ledger"))
@@ -408,17 +412,18 @@ pub(crate) async fn answered(answer: oneshot::Receiver<Result<Response>>) -> Res
     answer.await.unwrap_or_else(|_| Err(gone()))
 }
 
-/// Returns true if an agent sees the same files as this process. Tests of development builds may pretend that it does not.
+/// Returns true if an agent sees the same file system as this process. In debug builds, tests can
+/// override this with `ENGINE_ASSUME_FAR`.
 fn is_here(tree: &str) -> bool {
     tree == modules::host::tree() && !(cfg!(debug_assertions) && std::env::var_os("ENGINE_ASSUME_FAR").is_some())
 }
 
 /// Encodes a message as a frame of the wire protocol.
-fn framed(message: &ToAgent) -> Result<Vec<u8>> {
+fn encode_frame(message: &ToAgent) -> Result<Vec<u8>> {
     wire::encode(message).map_err(|e| Box::new(Diagnostic::new(Kind::System, "a message to the agent cannot be sent").note(e.to_string())))
 }
 
-/// Returns the error that the agent has ended.
+/// Returns the error for an agent that has exited.
 fn gone() -> Box<Diagnostic> {
     Box::new(Diagnostic::new(Kind::Unreachable, "the agent has ended"))
 }

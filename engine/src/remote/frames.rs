@@ -1,4 +1,4 @@
-//! The frames between the controller and an agent: how they are written and read, and how content travels in pieces.
+//! Reads and writes the frames between the controller and an agent, and sends content in chunks.
 
 use super::compression::{Compression, Link};
 use super::contents::Contents;
@@ -10,19 +10,20 @@ use std::time::Instant;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::mpsc;
 
-/// Up to this size, frames that are ready are joined for one write. Pieces of content are not worth copying for that.
-const JOINED: usize = 64 << 10;
+/// Queued frames are coalesced into one write up to this size. Content chunks are not worth the
+/// copy.
+const MAX_COALESCED_BYTES: usize = 64 << 10;
 
-/// Writes frames until nobody can send any more or the input is to be closed.
+/// Writes frames until all senders are dropped or an empty frame closes stdin.
 pub(super) async fn write(mut stdin: Box<dyn AsyncWrite + Send + Unpin>, mut frames: mpsc::Receiver<Vec<u8>>, link: Arc<Link>) {
     while let Some(mut frame) = frames.recv().await {
         let mut is_over = frame.is_empty();
-        if !is_over && frame.len() < JOINED {
-            // The tasks behind this one are about to send theirs: without a turn for them, each frame would take a write of its own.
+        if !is_over && frame.len() < MAX_COALESCED_BYTES {
+            // Let other tasks queue their frames first, or each frame would need a separate write.
             tokio::task::yield_now().await;
         }
         while !is_over
-            && frame.len() < JOINED
+            && frame.len() < MAX_COALESCED_BYTES
             && let Ok(next) = frames.try_recv()
         {
             is_over = next.is_empty();
@@ -56,7 +57,7 @@ pub(super) async fn frame(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Opt
     wire::decode(&bytes).map(Some)
 }
 
-/// Sends content in pieces, which are read on the way. For more than `most` bytes, only the size is sent.
+/// Streams content in chunks. If it exceeds `most` bytes, only its size is sent.
 pub(super) fn send_content(contents: &Contents, hash: String, most: u64, frames: &mpsc::Sender<Vec<u8>>, mut compression: Compression) {
     let send = |frame: io::Result<Vec<u8>>| frame.is_ok_and(|frame| frames.blocking_send(frame).is_ok());
     let failed = contents.reader(&hash).and_then(|(size, reader)| {
@@ -74,7 +75,7 @@ pub(super) fn send_content(contents: &Contents, hash: String, most: u64, frames:
             if !send(frame.map(|frame| compression.frame(frame))) || last {
                 return Ok(());
             }
-            // The next piece is read while this one is written, and no sooner: a full queue of pieces for each host would fill the memory.
+            // Read only one chunk ahead: a full queue of chunks per host would exhaust memory.
             drop(tokio::runtime::Handle::current().block_on(frames.reserve_many(frames.max_capacity())));
         }
     });
@@ -87,7 +88,7 @@ pub(super) fn send_content(contents: &Contents, hash: String, most: u64, frames:
 pub(super) async fn send_full_agent(agent: &Executable, frames: &mpsc::Sender<Vec<u8>>) {
     let send = async |message: ToAgent| {
         if let Ok(frame) = wire::encode(&message) {
-            // An agent that is gone waits for nothing.
+            // If the agent has exited, it no longer needs a reply.
             let _ = frames.send(frame).await;
         }
     };

@@ -25,9 +25,9 @@ pub(crate) struct Host {
     connection: Connection,
     transport: SharedOnce<Transport>,
     agents: Mutex<Agents>,
-    /// Whose memory holds what the plan has written so far.
+    /// The agents that hold the plan's overlay.
     planners: Arc<Planners>,
-    /// True once a plan has found that nobody gets in over this connection before it is carried out.
+    /// True once a plan has found that this connection cannot log in until the plan is applied.
     awaits_login: AtomicBool,
 }
 
@@ -39,8 +39,8 @@ impl Host {
         Host { connection, transport: SharedOnce::default(), agents: Mutex::default(), planners, awaits_login: AtomicBool::new(false) }
     }
 
-    /// Sends a module request to the agent of the `become` user, starting it if needed. In a plan, uses another agent if that user or login
-    /// is only to be created by the plan.
+    /// Sends a module request to the agent of the `become` user, starting it if needed. In a plan,
+    /// uses another agent if the plan has yet to create that user or login.
     pub(crate) async fn ask(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
@@ -48,9 +48,10 @@ impl Host {
         request: Box<Request>,
     ) -> Result<PendingResponse> {
         if let Some(name) = removed_user(&request) {
-            Box::pin(self.release(&name)).await;
+            Box::pin(self.stop_agents_of_user(&name)).await;
         }
-        // Whoever was to be made is there once something is done. Until then, logging in again and again would look like an attack.
+        // Retry the login only once the apply has begun, as it may have created the user. Repeated
+        // failed logins would look like an attack.
         self.awaits_login.fetch_and(!request.live, Ordering::Relaxed);
         let agent = if self.awaits_login.load(Ordering::Relaxed) {
             Err(Box::new(Diagnostic::new(Kind::Unreachable, format!("{}{REFUSED}", self.connection.host))))
@@ -86,8 +87,8 @@ impl Host {
         pending
     }
 
-    /// Ends the agents that run as a user: an account with processes cannot be removed.
-    async fn release(&self, name: &str) {
+    /// Stops a user's agents, because an account with running processes cannot be removed.
+    async fn stop_agents_of_user(&self, name: &str) {
         let is_theirs = |user: &Option<Become>| user.as_ref().is_some_and(|user| user.user == name);
         let gone: Vec<Arc<SharedOnce<Arc<Agent>>>> = {
             let mut agents = self.agents();
@@ -98,8 +99,8 @@ impl Host {
         futures::future::join_all(agents.iter().map(|agent| agent.stop())).await;
     }
 
-    /// Has all live agents record that a run is over; `well` says that it succeeded on all hosts. Returns a message for each that could
-    /// not.
+    /// Records the end of a run on all live agents; `well` means that it succeeded on all hosts.
+    /// Returns an error message for each agent that could not record it.
     pub(crate) async fn close(&self, run: ledger::Run, well: bool) -> Vec<String> {
         let agents = self.live_agents();
         let closed = futures::future::join_all(agents.iter().map(|agent| agent.close(run.clone(), well))).await;
@@ -107,23 +108,23 @@ impl Host {
         trouble.map(|why| format!("{}: {why}", self.connection.host)).collect()
     }
 
-    /// Tells the agents that there is nothing to resume, on any host.
+    /// Makes the agents delete their resume data, because no host has anything to resume.
     pub(crate) async fn forget(&self) {
         let agents: Vec<Arc<Agent>> = self.agents().values().filter_map(|slot| slot.present()).collect();
         futures::future::join_all(agents.iter().map(|agent| agent.forget())).await;
     }
 
-    /// Returns true if every agent that was started is still there.
+    /// Returns true if every agent that was started is still running.
     pub(crate) fn is_whole(&self) -> bool {
         self.agents().values().filter_map(|slot| slot.present()).all(|agent| agent.alive())
     }
 
-    /// Its name in the inventory.
+    /// Returns the host's inventory name.
     pub(crate) fn name(&self) -> &str {
         &self.connection.host
     }
 
-    /// How it is reached.
+    /// Returns the host's connection settings.
     pub(crate) fn connection(&self) -> &Connection {
         &self.connection
     }
@@ -141,7 +142,7 @@ impl Host {
     /// Returns the file lists of those of these packages that are installed, from any agent that runs or is starting. Empty if there is
     /// none.
     pub(crate) async fn package_files(&self, names: &[String]) -> Vec<PackageFiles> {
-        // Everybody may read it: any agent will do.
+        // Package file lists are world-readable, so any agent will do.
         let slots: Vec<_> = self.agents().values().cloned().collect();
         for slot in slots {
             if let Some(agent) = slot.awaited().await.filter(|agent| agent.alive()) {
@@ -187,12 +188,13 @@ impl Host {
         self.agent(shared, self.other(user)).await?.would_shut().await
     }
 
-    /// Rolls back the changes of a run that decide who can log in.
+    /// Rolls back a run's changes to login access.
     pub(crate) async fn put_back(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>, run: &str) -> Result<RollbackState> {
         self.agent(shared, self.other(user)).await?.put_back(run).await
     }
 
-    /// Tells the agent of a user, if it runs, that the result of a failed step is final, so that a resumed run does not repeat it.
+    /// Marks a failed step's result as final on the user's agent, if it is running, so that a
+    /// resumed run does not repeat the step.
     pub(crate) async fn stand(&self, user: Option<&Become>, step: Box<wire::Step>) {
         let agent = self.agents().get(&self.other(user).cloned()).and_then(|slot| slot.present());
         if let Some(agent) = agent.filter(|agent| agent.alive()) {
@@ -230,18 +232,18 @@ impl Host {
         raw::run(&self.connection.host, &transport, self.other(user), line).await
     }
 
-    /// Tells all agents not to start requests that were sent ahead of their turn.
+    /// Prevents all agents from starting requests that were pipelined ahead of their turn.
     pub(crate) async fn hold(&self) {
         let agents: Vec<Arc<Agent>> = self.agents().values().filter_map(|slot| slot.present()).collect();
         futures::future::join_all(agents.iter().map(|agent| agent.hold())).await;
     }
 
-    /// Ends the agents.
+    /// Stops the agents.
     pub(crate) async fn stop(&self) {
         futures::future::join_all(self.take_agents().await.iter().map(|agent| agent.stop())).await;
     }
 
-    /// Stops the agents at the end of the run, hardly waiting for idle ones on other machines.
+    /// Stops the agents at the end of the run, waiting only briefly for idle remote agents.
     pub(crate) async fn leave(&self) {
         futures::future::join_all(self.take_agents().await.iter().map(|agent| agent.leave())).await;
     }
@@ -252,21 +254,21 @@ impl Host {
         gone
     }
 
-    /// The agents that were started.
+    /// Returns the agents that were started.
     fn present(&self) -> Vec<Arc<Agent>> {
         self.agents().values().filter_map(|slot| slot.present()).collect()
     }
 
-    /// The agents that still respond, each of them once.
+    /// Returns the running agents, without duplicates.
     pub(super) fn live_agents(&self) -> Vec<Arc<Agent>> {
         let mut agents: Vec<Arc<Agent>> = self.present().into_iter().filter(|agent| agent.alive()).collect();
-        // Two ways to become the same user share an agent.
+        // Different `become` settings for the same user share an agent.
         agents.sort_by(|one, other| (&one.user, Arc::as_ptr(one)).cmp(&(&other.user, Arc::as_ptr(other))));
         agents.dedup_by(|one, other| Arc::ptr_eq(one, other));
         agents
     }
 
-    /// Ends the connection.
+    /// Closes the connection.
     pub(crate) async fn shut(&self) {
         if let Some(transport) = self.transport.present() {
             self.transport.clear();
@@ -290,7 +292,7 @@ impl Host {
         agent.send(&message).await
     }
 
-    /// The user to become, unless it is the login user.
+    /// Returns the `become` user, or `None` if it is the login user.
     fn other<'a>(&self, user: Option<&'a Become>) -> Option<&'a Become> {
         let login = match &self.connection.kind {
             ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => ssh.user.clone(),
@@ -332,12 +334,14 @@ impl Host {
     /// Starts an agent for a user, reconnecting if the transport turns out to be dead, and takes the run's lock on the host if it needs
     /// one. Returns an existing agent if one runs as that user.
     async fn start(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>) -> Result<Arc<Agent>> {
-        // One turn for both: ssh ends a connection on which nothing begins for a minute, as long as many hosts may take to log in.
+        // Hold one permit for both steps: ssh closes a connection that is idle for a minute, and
+        // logging in to many hosts can take that long.
         let _turn = shared.connecting.acquire().await.map_err(closed)?;
         let transport = self.transport(shared).await?;
         let started = match self.start_via(&transport, shared, user).await {
-            Err(error) if error.summary.ends_with(NO_CHANNEL) => self.start_apart(shared, user, *error).await?,
-            // Hardened hosts run no programs from where users without a home of their own can write.
+            Err(error) if error.summary.ends_with(NO_CHANNEL) => self.start_on_new_connection(shared, user, *error).await?,
+            // Hardened hosts forbid execution from the directories that a user without a home
+            // directory can write to.
             Err(error) if error.summary.ends_with(bootstrap::NO_FOLDER) => {
                 let root = user.filter(|user| user.user != "root").map(|user| Become { user: "root".into(), ..user.clone() });
                 let Some(root) = root else { return Err(error) };
@@ -355,7 +359,7 @@ impl Host {
         };
         let same = self.agents().values().filter_map(|slot| slot.present()).find(|agent| agent.user == started.user && agent.alive());
         if let Some(same) = same {
-            // What it has found has been taken up by now.
+            // Anything the new agent reported has already been handled.
             return Ok(same);
         }
         let agent = Arc::new(started);
@@ -375,14 +379,15 @@ impl Host {
         Ok(agent)
     }
 
-    /// The agent of the user who logs in, if it runs.
+    /// Returns the login user's agent, if it is running.
     fn login_agent(&self) -> Option<Arc<Agent>> {
         self.agents().get(&None).and_then(|slot| slot.present()).filter(|agent| agent.alive())
     }
 
-    /// Starts an agent over a connection of its own, since the host allows no more sessions on the one that stands. It ends with the agent.
-    async fn start_apart(&self, shared: &Shared, user: Option<&Become>, refused: Diagnostic) -> Result<Agent> {
-        // Those of other users may be taken just so.
+    /// Starts an agent over a dedicated connection, because the host allows no more sessions on the
+    /// existing connection. The connection closes with the agent.
+    async fn start_on_new_connection(&self, shared: &Shared, user: Option<&Become>, refused: Diagnostic) -> Result<Agent> {
+        // The extra connections of other users may be full as well.
         let taken = self.agents().values().filter(|slot| slot.present().is_some()).count();
         let mut refused = Box::new(refused);
         for number in (taken + 1)..(taken + 4) {
@@ -420,10 +425,10 @@ impl Host {
     }
 }
 
-/// What a host has been asked for.
+/// The pending response to a module request.
 pub struct PendingResponse {
     answer: oneshot::Receiver<Result<Response>>,
-    /// True if the host is this machine.
+    /// True if the host is the controller.
     pub here: bool,
 }
 
@@ -431,7 +436,7 @@ impl PendingResponse {
     /// Returns a pending response that already has its result.
     fn answered(response: Result<Response>) -> PendingResponse {
         let (reply, answer) = oneshot::channel();
-        // The receiver is right here.
+        // The receiver is still in scope, so this cannot fail.
         let _ = reply.send(response);
         PendingResponse { answer, here: true }
     }
@@ -450,7 +455,7 @@ pub(crate) fn ends_agents(request: &Request) -> bool {
     removed_user(request).is_some()
 }
 
-/// The account that a request removes.
+/// Returns the name of the account that a request removes.
 fn removed_user(request: &Request) -> Option<String> {
     let removes =
         request.live && request.module == "user" && request.args.get("state").is_some_and(|state| state.as_str() == Some("absent"));
@@ -462,7 +467,7 @@ fn closed(_: tokio::sync::AcquireError) -> Box<Diagnostic> {
     Box::new(Diagnostic::new(Kind::System, "connections are closed"))
 }
 
-/// The name of the user that this process runs as.
+/// Returns the name of the user that this process runs as.
 pub(crate) fn own_name() -> Option<String> {
     static NAME: OnceLock<Option<String>> = OnceLock::new();
     let find = || {

@@ -1,11 +1,11 @@
-//! The hosts of a run, found by name however many there are.
+//! An index of a run's hosts by name.
 
 use super::host::Host;
 use crate::transport::Connection;
 use modules::fast::HashMap;
 use std::sync::Arc;
 
-/// Hosts by name. Most are reached by one connection, some by several, such as one for each user.
+/// Hosts by name. Most have one connection; some have several, such as one per user.
 #[derive(Default)]
 pub(super) struct Hosts(HashMap<String, Vec<Arc<Host>>>);
 
@@ -26,12 +26,12 @@ impl Hosts {
         self.0.get(name).map_or(&[], Vec::as_slice)
     }
 
-    /// All of them.
+    /// Returns all hosts.
     pub(super) fn all(&self) -> Vec<Arc<Host>> {
         self.0.values().flatten().cloned().collect()
     }
 
-    /// Forgets the host behind a connection.
+    /// Removes the host for a connection.
     pub(super) fn remove(&mut self, connection: &Connection) -> Option<Arc<Host>> {
         let named = self.0.get_mut(&connection.host)?;
         let place = named.iter().position(|host| host.connection() == connection)?;

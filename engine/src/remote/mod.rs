@@ -1,4 +1,4 @@
-//! Agents on hosts: started over a transport, spoken to over the wire, one for each user.
+//! Manages agents on hosts: one per user, started over a transport and driven by the wire protocol.
 
 mod agent;
 mod frames;
@@ -24,7 +24,7 @@ pub use run_lock::LockingRun;
 pub(crate) use run_lock::{ResumedRun, somebody};
 pub use timings::{Step, Timing};
 
-// Earlier names of these types, for programs that use them.
+// Former names of these types, kept for compatibility.
 pub use self::{HostLedger as Kept, LockingRun as Claimant, PendingResponse as Asked};
 
 use crate::error::{Diagnostic, Result};
@@ -50,38 +50,38 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use timings::Timings;
 use tokio::sync::Semaphore;
 
-/// How many connections are opened at the same time.
-const CONNECTING: usize = 32;
-/// How many more are if workers open them.
-const OVER_BUS: usize = 224;
+/// The maximum number of connections being opened concurrently.
+const MAX_CONCURRENT_CONNECTS: usize = 32;
+/// The additional number allowed if bus workers open the connections.
+const EXTRA_CONNECTS_OVER_BUS: usize = 224;
 
-/// All connections of a run. Cloning shares.
+/// All connections of a run. Clones share the same state.
 #[derive(Clone)]
 pub struct Remotes {
     shared: Arc<Shared>,
 }
 
-/// What all connections need.
+/// State shared by all connections.
 pub(crate) struct Shared {
     contents: Arc<Contents>,
     program: Program,
     connecting: Semaphore,
     owed: PendingHandlers,
     timings: Timings,
-    /// The run that changes hosts; none where they are only looked at.
+    /// The run that locks and changes hosts; `None` if hosts are only read.
     claimant: Mutex<Option<Arc<LockingRun>>>,
     /// The run that this one resumes, if any.
     resumed: Mutex<Option<Arc<ResumedRun>>>,
-    /// Who hears what the user should know of hosts.
+    /// Receives warnings about hosts.
     listener: Mutex<Option<Listener>>,
     hosts: Mutex<Hosts>,
-    /// Over which hosts are reached, if not directly.
+    /// The message bus, if hosts are not reached directly.
     bus: OnceLock<Arc<Bus>>,
     packages: Arc<PackageLists>,
     callbacks: Callbacks,
 }
 
-/// Hears warnings.
+/// A callback for warnings.
 type Listener = Arc<dyn Fn(Diagnostic) + Send + Sync>;
 
 impl Shared {
@@ -123,7 +123,7 @@ impl Remotes {
             shared: Arc::new_cyclic(|shared| Shared {
                 contents,
                 program,
-                connecting: Semaphore::new(CONNECTING),
+                connecting: Semaphore::new(MAX_CONCURRENT_CONNECTS),
                 owed: PendingHandlers::default(),
                 timings: Timings::default(),
                 claimant: Mutex::default(),
@@ -136,14 +136,14 @@ impl Remotes {
             }),
         }
     }
-    /// Sets the folder in which a host stores its agent if the user's home cannot hold it.
+    /// Sets the directory in which a host stores its agent if the user's home cannot hold it.
     pub(crate) fn keep_agent_in(&self, host: &str, folder: &str) {
         self.shared.program.place(host, folder);
     }
     /// Sets the run for which agents started from now on lock their hosts against other runs; with `None` they take no lock. Also forgets
     /// pending handlers and the resumed run.
     pub fn claim(&self, claimant: Option<LockingRun>) {
-        // What a plan was told of may be seen to by now.
+        // Handlers that were pending during the plan may have run since.
         self.shared.owed.forget();
         *self.shared.resumed.lock().unwrap_or_else(PoisonError::into_inner) = None;
         *self.shared.claimant.lock().unwrap_or_else(PoisonError::into_inner) = claimant.map(Arc::new);
@@ -156,23 +156,23 @@ impl Remotes {
     pub fn hear(&self, listener: impl Fn(Diagnostic) + Send + Sync + 'static) {
         *self.shared.listener.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(listener));
     }
-    /// From now on, hosts are reached over this bus. The first one that is named counts.
+    /// Reaches hosts over this bus from now on. Only the first call has an effect.
     pub fn join(&self, bus: Bus) {
         if self.shared.bus.set(Arc::new(bus)).is_ok() {
-            // Logging in is the workers' work.
-            self.shared.connecting.add_permits(OVER_BUS);
+            // The workers perform the logins, so more can run concurrently.
+            self.shared.connecting.add_permits(EXTRA_CONNECTS_OVER_BUS);
         }
     }
-    /// The bus over which hosts are reached, if they are.
+    /// Returns the bus, if hosts are reached over one.
     pub(crate) fn bus(&self) -> Option<&Arc<Bus>> {
         self.shared.bus.get()
     }
-    /// Who tells agents which packages later tasks of a plan will install.
+    /// Returns the callbacks that provide agents with the packages that later tasks will install.
     pub(crate) fn later_packages(&self) -> &Arc<LaterPackages> {
         &self.shared.callbacks.later_packages
     }
 
-    /// Makes the caller decide about the changes for which the agent that runs the request `id` needs approval.
+    /// Makes the caller the approver for the changes of request `id`.
     pub(crate) fn approver(&self, id: u64) -> Approver {
         self.shared.callbacks.approvals.register(id)
     }
@@ -180,11 +180,12 @@ impl Remotes {
     pub fn contents(&self) -> &Arc<Contents> {
         &self.shared.contents
     }
-    /// Runs a module on a host as a user, connecting, pushing and starting the agent on first use. Requests to one host
-    /// are answered in order.
+    /// Runs a module on a host as a user. On first use, connects, uploads the agent and starts it.
+    /// Requests to one host are answered in order.
     ///
     /// # Errors
-    /// Kind `Unreachable` when the host cannot be reached, refuses the key, or the connection died; `Failed` or `NoUser` when the user cannot be become.
+    /// Kind `Unreachable` if the host is unreachable, rejects the key or drops the connection;
+    /// `Failed` or `NoUser` if privilege escalation fails.
     pub async fn run(&self, connection: &Connection, user: Option<&Become>, request: Request) -> Result<Response> {
         self.ask(connection, user, Box::new(request)).await?.answer().await
     }
@@ -210,7 +211,7 @@ impl Remotes {
             host.shut().await;
         }
     }
-    /// How long it took to reach hosts so far.
+    /// Returns the connection timings recorded so far.
     pub fn timings(&self) -> Vec<Timing> {
         self.shared.timings.all()
     }
@@ -238,8 +239,9 @@ impl Remotes {
             agent.settle(done).await;
         }
     }
-    /// Has every agent record that a run is over; `well` says that it succeeded on all hosts. Returns a message for each that could not. If
-    /// all went well, the data for resuming is deleted.
+    /// Records the end of a run on every agent; `well` means that it succeeded on all hosts.
+    /// Returns an error message for each agent that could not record it. If everything succeeded,
+    /// the resume data is deleted.
     pub async fn write_down(&self, run: &ledger::Run, well: bool) -> Vec<String> {
         let hosts = self.hosts().all();
         let mut own: HashMap<&str, Vec<HostRun>> = HashMap::default();
@@ -262,36 +264,38 @@ impl Remotes {
     pub async fn broken(&self, connection: &Connection, user: Option<&Become>, project: &str) -> Result<Vec<String>> {
         self.host(connection).broken(&self.shared, user, project).await
     }
-    /// Records on a host that a run applies a saved plan. If another run has applied it already, returns when and by whom.
+    /// Records on a host that a run applies a saved plan. If another run has applied it already,
+    /// returns when and by whom.
     ///
     /// # Errors
-    /// As for [`Remotes::run`], and kind `Failed` when it cannot be told.
+    /// As for [`Remotes::run`], and kind `Failed` if earlier use cannot be determined.
     pub async fn use_plan(&self, connection: &Connection, plan: &str, run: &wire::RunIdentity) -> Result<Option<String>> {
         self.host(connection).use_plan(&self.shared, plan, run).await
     }
-    /// How a saved plan was applied on a host, if it was.
+    /// Returns a host's record of applying a saved plan, if any.
     ///
     /// # Errors
-    /// As for [`Remotes::run`], and kind `Failed` when it cannot be told.
+    /// As for [`Remotes::run`], and kind `Failed` if the record cannot be read.
     pub async fn find_plan(&self, connection: &Connection, plan: &str) -> Result<Option<wire::PlanUse>> {
         self.host(connection).find_plan(&self.shared, plan).await
     }
-    /// Has a host write down that all of a saved plan was done, on every host that it is for.
+    /// Records on a host that a saved plan was fully applied on all its hosts.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
     pub async fn finish_plan(&self, connection: &Connection, plan: &str) -> Result<()> {
         self.host(connection).finish_plan(&self.shared, plan).await
     }
-    /// Tells the plan of a host that the content of `path`, or without a path anything that is missing, is unknown from now on. `why` names
-    /// the cause.
+    /// Marks the content of `path` as unknown for the rest of a host's plan. Without a path,
+    /// anything that is missing becomes unknown. `why` names the cause.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
     pub async fn leave_open(&self, connection: &Connection, user: Option<&Become>, path: Option<String>, why: String) -> Result<()> {
         self.host(connection).tell_planner(&self.shared, user, ToAgent::LeaveOpen { path, why }).await
     }
-    /// Tells the plan of a host that a task may or may not run, so that what it would create may exist from now on. `what` names the task.
+    /// Records in a host's plan that a task may or may not run, so anything it would create may
+    /// exist from now on. `what` names the task.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
@@ -319,7 +323,7 @@ impl Remotes {
     pub async fn would_shut(&self, connection: &Connection, user: Option<&Become>) -> Result<Option<String>> {
         self.host(connection).would_shut(&self.shared, user).await
     }
-    /// Rolls back the changes of a run that decide who can log in to a host.
+    /// Rolls back a run's changes to login access on a host.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
@@ -351,8 +355,8 @@ impl Remotes {
         }
         pending
     }
-    /// Takes the projects and hosts under which the ledgers of a host's live agents have tasks. Agents tell them when they have locked it,
-    /// so they are not known in a plan.
+    /// Takes the project and host names under which the ledgers of a host's live agents have tasks.
+    /// Agents report them after locking the host, so they are unavailable in a plan.
     pub(crate) async fn take_ledger_names(&self, host: &str) -> Option<Vec<ledger::Name>> {
         let mut names = Vec::new();
         for agent in self.live_agents(host) {
@@ -360,10 +364,11 @@ impl Remotes {
         }
         Some(names)
     }
-    /// Renames a project in a user's ledger on a host, or removes it if `to` is `None`. Returns how many tasks it had.
+    /// Renames a project in a user's ledger on a host, or removes it if `to` is `None`. Returns how
+    /// many tasks it had.
     ///
     /// # Errors
-    /// As for [`Remotes::run`], and kind `Failed` when that cannot be written down.
+    /// As for [`Remotes::run`], and kind `Failed` if the ledger cannot be written.
     pub async fn rename_project(&self, connection: &Connection, user: Option<&Become>, project: &str, to: Option<&str>) -> Result<usize> {
         self.host(connection).rename_project(&self.shared, user, project, to).await
     }
@@ -374,12 +379,13 @@ impl Remotes {
     pub async fn ledger(&self, connection: &Connection, user: Option<&Become>) -> Result<HostLedger> {
         self.host(connection).ledger(&self.shared, user).await
     }
-    /// Tells the agents of all hosts not to start requests that were sent ahead of their turn.
+    /// Prevents the agents of all hosts from starting requests that were pipelined ahead of their
+    /// turn.
     pub async fn hold(&self) {
         let hosts = self.hosts().all();
         futures::future::join_all(hosts.iter().map(|host| host.hold())).await;
     }
-    /// Ends all agents; connections stay for the next run as long as ssh keeps them.
+    /// Stops all agents. Connections stay open for the next run for as long as ssh keeps them.
     pub async fn close(&self) {
         let hosts = std::mem::take(&mut *self.hosts()).all();
         futures::future::join_all(hosts.iter().map(|host| host.leave())).await;
@@ -399,7 +405,7 @@ impl Remotes {
     }
 }
 
-/// The same run with only these of its hosts.
+/// Returns a copy of `run` with only these hosts.
 fn with_hosts(run: &ledger::Run, hosts: Vec<HostRun>) -> ledger::Run {
     let ledger::Run { id, project, by, began, ended, hosts: _, clone } = run;
     let (id, project, by, began, ended) = (id.clone(), project.clone(), by.clone(), began.clone(), ended.clone());

@@ -1,4 +1,5 @@
-//! What packages hold, for plans of hosts that cannot tell: other hosts of the run may have them.
+//! Gets package file lists from other hosts in the run, for plans on hosts that cannot list the
+//! files themselves.
 
 use super::Shared;
 use super::shared_once::SharedOnce;
@@ -8,14 +9,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
-/// How long the plan of a host waits for others. It goes on without those that are still being reached then.
-const PATIENCE: Duration = Duration::from_secs(10);
-/// How many hosts are asked at the same time.
-const AT_ONCE: usize = 16;
+/// How long a host's plan waits for another host. Hosts that are still connecting by then are
+/// skipped.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
+/// The number of hosts queried concurrently.
+const MAX_CONCURRENT_QUERIES: usize = 16;
 
 type Found = Arc<Vec<PackageFiles>>;
 
-/// Finds out what packages hold, each group of packages once in a run.
+/// Looks up package file lists, once per run for each set of packages.
 pub(crate) struct PackageLists {
     shared: Weak<Shared>,
     found: Mutex<HashMap<Vec<String>, Arc<SharedOnce<Found>>>>,
@@ -35,15 +37,15 @@ impl PackageLists {
     }
 }
 
-/// Asks hosts for the file lists of these packages until each was found. Asks in the order of their names, so that every run makes the same
-/// plan.
+/// Queries hosts until the file lists of all these packages are found. Hosts are queried in name
+/// order, so that plans are deterministic.
 async fn ask_hosts(shared: &Weak<Shared>, names: Vec<String>) -> Vec<PackageFiles> {
     let Some(shared) = shared.upgrade() else { return Vec::new() };
     let mut hosts = shared.hosts().all();
     hosts.sort_by(|one, other| one.name().cmp(other.name()));
     let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for some in hosts.chunks(AT_ONCE) {
-        let answers = some.iter().map(|host| tokio::time::timeout(PATIENCE, host.package_files(&names)));
+    for some in hosts.chunks(MAX_CONCURRENT_QUERIES) {
+        let answers = some.iter().map(|host| tokio::time::timeout(QUERY_TIMEOUT, host.package_files(&names)));
         for PackageFiles { name, paths } in futures::future::join_all(answers).await.into_iter().flatten().flatten() {
             found.entry(name).or_default().extend(paths);
         }

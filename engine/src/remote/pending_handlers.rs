@@ -48,7 +48,7 @@ impl PendingHandlers {
             }
             let play = state.plays.entry((handler.host.clone(), handler.play.clone())).or_default();
             let entries = play.entry(handler.handler.clone()).or_default();
-            // A leftover stays one, even if this run would notify it too.
+            // A leftover remains a leftover, even if this run also notifies it.
             if !entries.iter().any(|entry| entry.handler == *handler && entry.agent.ptr_eq(&agent)) {
                 entries.push(Entry { handler: handler.clone(), agent: agent.clone(), is_leftover });
             }

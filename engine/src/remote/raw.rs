@@ -1,4 +1,4 @@
-//! Command lines over the bare transport, for hosts without anything but a shell.
+//! Runs commands directly over the transport, for hosts that have only a shell.
 
 use super::bootstrap::MARK;
 use super::escalation;
@@ -9,14 +9,14 @@ use modules::host::Output;
 use std::pin::pin;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// Runs a line under `sh` as a user and waits for its end.
+/// Runs a command line with `sh` as a user and waits for it to exit.
 pub(crate) async fn run(host: &str, transport: &Transport, user: Option<&Become>, line: &str) -> Result<Output> {
     let mut escalation = user.map(|user| Escalation::new(host, user)).transpose()?;
-    // The mark tells what the line says and does from what sudo says and how it ends.
+    // The marker separates the command's output and exit code from those of sudo.
     let script = escalation.as_ref().map_or_else(|| line.to_owned(), |escalation| escalation.wrap(&format!("echo {MARK}; {line}")));
     let Channel { stdin, mut stdout, stderr, ending } = transport.start(host, &script).await?;
     let said = Tail::follow(stderr, usize::MAX);
-    // The line reads nothing; only a password may still have to be written.
+    // The command gets no input; stdin stays open only for a password.
     let mut stdin = escalation.as_ref().is_some_and(Escalation::has_password).then_some(stdin);
     let mut out = Vec::new();
     {
@@ -58,7 +58,7 @@ fn after_mark(out: &[u8]) -> Option<Vec<u8>> {
 mod tests {
     use super::*;
 
-    /// Asks like sudo: its third argument but one is the prompt, `open sesame` the password.
+    /// A fake sudo that prints the `-p` prompt and accepts the password `open sesame`.
     const SUDO: &str = r#"#!/bin/sh
 prompt=; noask=
 while [ "$1" != -- ]; do case $1 in -p) prompt=$2; shift;; -n) noask=1;; esac; shift; done; shift

@@ -1,4 +1,4 @@
-//! One run at a time changes a host: the claim of a run, and how it waits for others.
+//! The host lock, which lets only one run change a host at a time.
 
 use super::agent::Agent;
 use crate::error::{Diagnostic, Kind, Result};
@@ -7,37 +7,39 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// How often a host is asked whether it is free.
-const PAUSE: Duration = Duration::from_millis(500);
-/// How long it waits at least for what a run that is gone left to come to its end: a package manager takes minutes, not hours.
-const LEFTOVER: Duration = Duration::from_secs(600);
+/// How often to retry the lock on a busy host.
+const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The minimum wait for a process left behind by a dead run. A package manager takes minutes, not
+/// hours.
+const LEFTOVER_PROCESS_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A run that changes hosts.
 pub struct LockingRun {
-    /// What it tells other runs of itself.
+    /// Identifies this run to other runs.
     pub claim: RunIdentity,
-    /// How long it waits for a host that another run changes.
+    /// How long to wait for a host that another run has locked.
     pub patience: Duration,
-    /// Whom it tells that it waits, and what else should be known.
+    /// Receives warnings, such as that the run is waiting for a lock.
     pub tell: Arc<dyn Fn(Diagnostic) + Send + Sync>,
 }
 
-/// A run that broke off and is resumed.
+/// An interrupted run that is being resumed.
 pub(crate) struct ResumedRun {
-    /// Its project.
+    /// The run's project.
     pub(crate) project: String,
-    /// Its ID.
+    /// The run's ID.
     pub(crate) run: String,
-    /// The hosts that know of it.
+    /// The hosts that have a record of the run.
     pub(crate) hosts: HashSet<String>,
 }
 
 impl ResumedRun {
-    /// Checks again that the resumed run is still interrupted on a host, once the host's lock is held. Before that, the login user's agent
-    /// cannot see whether the run only goes on as another user.
+    /// Rechecks that the resumed run is still interrupted on a host, now that the host's lock is
+    /// held. Without the lock, the login user's agent cannot see whether the run is continuing as
+    /// another user.
     ///
     /// # Errors
-    /// The run has finished meanwhile, so that there is nothing to resume.
+    /// The run has finished in the meantime, so there is nothing to resume.
     pub(super) async fn look_again(&self, host: &str, login: &Agent) -> Result<()> {
         if !self.hosts.contains(host) || login.broken(&self.project).await?.contains(&self.run) {
             return Ok(());
@@ -47,7 +49,7 @@ impl ResumedRun {
     }
 }
 
-/// The user who runs this program and the machine: `user@machine`.
+/// Returns the current user and machine as `user@machine`.
 pub(crate) fn somebody() -> String {
     let user = ["USER", "LOGNAME"].iter().find_map(|name| std::env::var(name).ok()).filter(|user| !user.is_empty());
     let user = user.or_else(super::own_name).unwrap_or_else(|| rustix::process::geteuid().as_raw().to_string());
@@ -74,8 +76,8 @@ impl LockingRun {
                 return Ok(owed);
             };
             let RunIdentity { project, by, since, .. } = &holder;
-            // Who does not want to wait at all does not.
-            let patience = self.patience.max(doing.as_ref().filter(|_| !self.patience.is_zero()).map_or(Duration::ZERO, |_| LEFTOVER));
+            // A timeout of zero never waits, even for leftover processes.
+            let patience = self.patience.max(doing.as_ref().filter(|_| !self.patience.is_zero()).map_or(Duration::ZERO, |_| LEFTOVER_PROCESS_TIMEOUT));
             let left = patience.saturating_sub(began.elapsed());
             let what = doing.map(|program| format!(": `{program}` comes to its end, though that run is gone")).unwrap_or_default();
             if left.is_zero() {
@@ -90,7 +92,7 @@ impl LockingRun {
                 (self.tell)(Diagnostic::input(format!("waiting for {host}: {by} changes it since {since} (project {project}){what}")));
                 told = now;
             }
-            tokio::time::sleep(left.min(PAUSE)).await;
+            tokio::time::sleep(left.min(LOCK_POLL_INTERVAL)).await;
         }
     }
 }

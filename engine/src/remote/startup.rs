@@ -1,4 +1,4 @@
-//! How an agent gets onto a host and starts there.
+//! Uploads and starts agents on hosts.
 
 pub(super) mod bootstrap;
 mod digest_cache;

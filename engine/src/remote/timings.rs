@@ -1,32 +1,32 @@
-//! How long it took to reach hosts, for profiles.
+//! Connection timings for profiles.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-/// One step on the way to a host.
+/// The timing of one step in connecting to a host.
 #[derive(Debug, Clone)]
 pub struct Timing {
     /// The host.
     pub host: String,
-    /// What took the time.
+    /// The step that was timed.
     pub step: Step,
-    /// When it began.
+    /// When the step started.
     pub began: Instant,
-    /// When it was done, or had failed.
+    /// When the step finished or failed.
     pub ended: Instant,
 }
 
-/// A step on the way to a host.
+/// A step in connecting to a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Step {
-    /// The connection is opened, or that of an earlier run found.
+    /// Opening the connection, or reusing one from an earlier run.
     Connection,
-    /// The agent is started, and sent where the host lacks it.
+    /// Starting the agent, including its upload if the host lacks it.
     Agent,
 }
 
 impl Step {
-    /// The word for it.
+    /// Returns the step's label.
     pub fn word(self) -> &'static str {
         match self {
             Step::Connection => "connect",
@@ -35,7 +35,7 @@ impl Step {
     }
 }
 
-/// The steps of a run so far.
+/// The timings recorded during a run.
 #[derive(Default)]
 pub(crate) struct Timings(Mutex<Vec<Timing>>);
 

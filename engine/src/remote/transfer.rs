@@ -1,4 +1,4 @@
-//! How contents get to hosts: packed, and once for each.
+//! Transfers content to hosts: compressed, and once per host.
 
 pub(super) mod compression;
 pub(super) mod contents;

@@ -1,16 +1,17 @@
-//! What several hosts say in the same words, but for their own name and address.
+//! Normalises messages that differ between hosts only in host name and address.
 
 use std::borrow::Cow;
 
-/// How a host's own name stands in what is told of several: as playbooks write it.
+/// Replaces a host's name in text that covers several hosts, using playbook syntax.
 pub(crate) const OWN_NAME: &str = "{{ inventory_hostname }}";
-/// Stands for any address when messages are compared.
+/// Replaces IP addresses when messages are compared.
 const ADDRESS: &str = "(address)";
-/// What stands for the host's own name there.
+/// Replaces the host's name when messages are compared.
 const HOST: &str = "the host";
 
-/// Replaces the host's name, as a whole word, with `{{ inventory_hostname }}`. Returns `None` if the name does not occur, or if the text
-/// already holds that placeholder: nobody could tell which is meant.
+/// Replaces the host's name, as a whole word, with `{{ inventory_hostname }}`. Returns `None` if
+/// the name does not occur, or if the text already contains that placeholder, which would be
+/// ambiguous.
 pub(crate) fn without_name(text: &str, host: &str) -> Option<String> {
     if host.is_empty() || text.contains(OWN_NAME) {
         return None;
@@ -33,7 +34,7 @@ pub(crate) fn without_name(text: &str, host: &str) -> Option<String> {
 
 /// Replaces the host's name and all IPv4 addresses in a message with placeholders, so that messages of several hosts can be grouped.
 pub(crate) fn common(text: &str, host: &str) -> String {
-    // A failure is read by people alone: a name as templates write it would look like one that was not filled in.
+    // In an error message, template syntax would look like a variable that failed to render.
     let without = |text: String| text.replace(&format!(" of {OWN_NAME}"), "").replace(OWN_NAME, HOST);
     let text = without_name(text, host).map_or(Cow::Borrowed(text), |text| without(text).into());
     let is_address = |word: &str| word.split('.').count() == 4 && word.parse::<std::net::Ipv4Addr>().is_ok();

@@ -1,4 +1,4 @@
-//! A run as users of `ansible-playbook` know it: task headings, a line a host, the recap.
+//! Output in the style of `ansible-playbook`: task headings, one line per host, and the recap.
 
 mod console;
 mod details;
@@ -34,15 +34,15 @@ use std::collections::{HashMap, HashSet};
 use std::fmt::Write;
 use std::sync::Mutex;
 
-// The earlier name of this type, for programs that use it.
+// The former name of this type, kept for compatibility.
 pub use self::AnsibleOutput as Familiar;
 
-/// What is told, and how: the options of Ansible's default output.
+/// The options of Ansible's default output callback.
 #[derive(Debug, Clone)]
 pub struct Style {
-    /// Counts `-v`.
+    /// The number of `-v` flags.
     pub verbosity: u8,
-    /// True if the run only checks.
+    /// True in check mode.
     pub checks: bool,
     /// `display_skipped_hosts`.
     pub skipped: bool,
@@ -58,9 +58,9 @@ pub struct Style {
     pub starts: bool,
     /// `display_included_hosts`.
     pub included: bool,
-    /// `display_args_to_stdout`: headings name the arguments of tasks.
+    /// `display_args_to_stdout`: headings include task arguments.
     pub arguments: bool,
-    /// `callback_result_format`: YAML in place of JSON.
+    /// `callback_result_format`: YAML instead of JSON.
     pub yaml: bool,
     /// `callback_format_pretty`.
     pub pretty: Option<bool>,
@@ -85,15 +85,15 @@ impl Default for Style {
     }
 }
 
-/// Writes to standard output, as the program does whose habits it keeps.
+/// Prints a run to stdout in Ansible's format.
 pub struct AnsibleOutput {
     paint: Paint,
     style: Style,
     layout: ResultLayout,
     console: Console,
-    /// Events for the program that started this one, if it reads them.
+    /// Job events for the calling program, if it reads them.
     events: Option<JobEvents>,
-    /// Tells the results, and nothing else is told: `minimal` and `oneline`.
+    /// Set for `minimal` and `oneline`, which print only results.
     alone: Option<Minimal>,
     state: Mutex<State>,
 }
@@ -102,10 +102,11 @@ pub struct AnsibleOutput {
 struct State {
     /// The step whose heading was printed last.
     heading: Option<u32>,
-    /// True if hosts do not wait for each other: then a heading stands before each result that is another task's.
+    /// True under the `free` strategy, where a heading is printed whenever results switch to
+    /// another task.
     free: bool,
     included: IncludedFiles,
-    /// Errors and warnings that were told: each is told once.
+    /// Errors and warnings already printed, so that each appears once.
     told: HashSet<String>,
 }
 
@@ -134,7 +135,7 @@ impl AnsibleOutput {
     }
 
     /// Prints a heading or recap text, unless the output shows results only.
-    fn frame(&self, text: &str) {
+    fn print_unless_results_only(&self, text: &str) {
         if self.alone.is_none() {
             self.console.say(text);
         }
@@ -154,7 +155,7 @@ impl AnsibleOutput {
         }
     }
 
-    /// The recap: one line a host, sorted by name.
+    /// Prints the recap: one line per host, sorted by name.
     pub fn recap(&self, counts: &[(String, Counts)]) {
         self.recap_with(counts, &IndexMap::new());
     }
@@ -179,7 +180,7 @@ impl AnsibleOutput {
                 c.ok, c.changed, c.unreachable, c.failed, c.skipped, c.rescued, c.ignored
             );
         }
-        let say = || self.frame(&out);
+        let say = || self.print_unless_results_only(&out);
         match &self.events {
             Some(events) => events.end(all, &Value::from(stats.get(&None).cloned().unwrap_or_default()).redacted().to_json(), say),
             None => say(),
@@ -196,7 +197,7 @@ impl AnsibleOutput {
             let name = line(host.as_deref().unwrap_or("RUN"));
             let _ = writeln!(out, "\t{name}: {}", legible::json(&details::narrow(&Value::from(data.clone()).redacted().to_json())));
         }
-        self.frame(&out);
+        self.print_unless_results_only(&out);
     }
 
     /// Prints the closing `DRY RUN` banner if check mode markers apply.
@@ -220,18 +221,18 @@ impl AnsibleOutput {
         let kind = if task.handler { "RUNNING HANDLER" } else { "TASK" };
         let arguments = if self.style.arguments { task.arguments() } else { String::new() };
         let named = format!("{} {}", task.name, line(&arguments));
-        let say = || self.frame(&self.mark(&format!("{kind} [{}]", named.trim_end()), task.checks));
+        let say = || self.print_unless_results_only(&self.mark(&format!("{kind} [{}]", named.trim_end()), task.checks));
         match &self.events {
             Some(events) => events.begin_task(task, say),
             None => say(),
         }
         if self.style.verbosity > 1 {
-            self.frame(&path_line(task));
+            self.print_unless_results_only(&path_line(task));
         }
     }
 
-    /// Returns true if headings wait for a result that is shown.
-    fn waits(&self) -> bool {
+    /// Returns true if headings are deferred until a result is shown.
+    fn defers_headings(&self) -> bool {
         !self.style.ok || !self.style.skipped || lock(&self.state).free
     }
 
@@ -240,7 +241,7 @@ impl AnsibleOutput {
         for (file, text) in files {
             let say = || {
                 if self.style.included {
-                    self.frame(&self.paint.cyan(&text));
+                    self.print_unless_results_only(&self.paint.cyan(&text));
                 }
             };
             match &self.events {
@@ -260,7 +261,8 @@ impl AnsibleOutput {
                 self.console.say(&format!("META: {reason}"));
             }
         }
-        // Its items have told all, but those of `debug`.
+        // A loop's items have already been printed. Only skipped loops and failed `debug` loops get
+        // a summary line.
         let told =
             result.looped && !(result.status == Status::Skipped || result.status == Status::Failed && short_name(&task.module) == "debug");
         if !told {
@@ -271,8 +273,8 @@ impl AnsibleOutput {
         }
     }
 
-    /// Returns true if a result is shown at all.
-    fn shows(&self, result: &TaskResult) -> bool {
+    /// Returns true if a result should be shown.
+    fn should_show(&self, result: &TaskResult) -> bool {
         match result.status {
             Status::Skipped => self.style.skipped,
             Status::Ok if result.changed == Changed::No => self.style.ok,
@@ -281,7 +283,7 @@ impl AnsibleOutput {
     }
 
     fn line(&self, task: &TaskName, host: &str, result: &TaskResult) {
-        if !self.shows(result) {
+        if !self.should_show(result) {
             return;
         }
         self.heading(task);
@@ -330,7 +332,8 @@ impl AnsibleOutput {
         }
     }
 
-    /// Prints Ansible's `[ERROR]` block for a failed task, with cause and source excerpt, once for hosts that fail alike.
+    /// Prints Ansible's `[ERROR]` block for a failed task, with cause and source excerpt. Identical
+    /// failures on several hosts are printed once.
     fn error(&self, task: &TaskName, result: &TaskResult) {
         if let Some(problem) = result.problem.as_ref().filter(|_| result.value.get("reason").is_some()) {
             return self
@@ -340,7 +343,7 @@ impl AnsibleOutput {
         let judged = ["changed_when_result", "failed_when_result", "break_when_result"].iter().any(is_verdict);
         let said = match result.hidden {
             false if matches!(result.value.get("failed_when_result"), Some(Value::Bool(true))) => FAILED_WHEN.to_owned(),
-            // A condition could not be evaluated: the message of the module, if it has one, is about something else.
+            // A condition could not be evaluated, so the module's own message is unrelated.
             false if judged => result.message.clone().unwrap_or_default(),
             true => "what it said is hidden, since `no_log` holds".to_owned(),
             false => {
@@ -352,7 +355,7 @@ impl AnsibleOutput {
         if said.is_empty() {
             return;
         }
-        // A module that has done its work did not fail: its result was judged.
+        // With `failed_when`, the module itself succeeded and only the condition failed the task.
         let by_verdict = said == FAILED_WHEN && result.value.get("failed_when_suppressed_exception").is_none();
         let is_action = crate::playbook::controller_actions::find(short_name(&task.module)).is_some();
         let kind = if is_action || by_verdict { "Action" } else { "Module" };
@@ -360,9 +363,9 @@ impl AnsibleOutput {
             true => format!("[ERROR]: {said}\n"),
             false => format!("[ERROR]: Task failed: {kind} failed: {said}\n"),
         };
-        // The line itself may hold what is hidden.
+        // The source line may contain the value that `no_log` hides.
         text.extend(task.at.as_ref().map(|place| excerpt(place, !result.hidden)));
-        // What is wrong may stand in another line than the task's first, or in another file, such as a template.
+        // The cause may be on a later line of the task, or in another file such as a template.
         let is_elsewhere =
             |place: &&Place| task.at.as_ref().is_some_and(|at| at.line != place.line || at.source.path() != place.source.path());
         let cause = result.problem.as_ref().filter(|_| !result.hidden);
@@ -376,17 +379,17 @@ impl AnsibleOutput {
     }
 }
 
-/// JSON as Ansible's programs print it: keys sorted, four spaces of indent.
+/// Formats JSON as Ansible does: sorted keys, indented by four spaces.
 pub(crate) fn familiar_json(value: &serde_json::Value) -> String {
     format!("{}\n", legible::json(&four_spaces(&details::sorted(value))))
 }
 
-/// How many characters a line of the output has room for.
+/// Returns the output width in characters.
 pub(crate) fn columns() -> usize {
     super::paint::columns().map_or(79, |columns| columns.saturating_sub(1))
 }
 
-/// A heading, filled with stars to the width of the terminal.
+/// Pads a heading with asterisks to the terminal width.
 fn banner(text: &str) -> String {
     let columns = columns();
     format!("{text} {}", "*".repeat(columns.saturating_sub(text.chars().count()).max(3)))
@@ -403,7 +406,7 @@ impl Observer for AnsibleOutput {
             Some(events) => events.around(event, |task| self.heading_of(task, event), || self.print_event(event)),
             None => self.print_event(event),
         }
-        // Who reads events hears of included files, whoever prints.
+        // Job events report included files regardless of the output format.
         if let Event::TaskDone { task, host, result } = event
             && includes(task, result)
         {
@@ -412,7 +415,7 @@ impl Observer for AnsibleOutput {
     }
 
     fn notice(&self, notice: &Notice) {
-        // Ansible says so where it counts the failures, and once more where it ends the play.
+        // Ansible prints this once when it counts the failures and again when it ends the play.
         let times = if matches!(notice, Notice::TooManyFailed) { 2 } else { 1 };
         for _ in 0..times {
             let say = || told(notice).iter().for_each(|text| self.console.say(text));
@@ -428,8 +431,8 @@ impl AnsibleOutput {
     /// Prints the task's heading if this event calls for one: its result is shown, or headings are not deferred.
     fn heading_of(&self, task: &TaskName, event: &Event) {
         let is_due = match event {
-            Event::ItemDone { result, .. } | Event::TaskDone { result, .. } => self.shows(result),
-            _ => !self.waits(),
+            Event::ItemDone { result, .. } | Event::TaskDone { result, .. } => self.should_show(result),
+            _ => !self.defers_headings(),
         };
         if is_due {
             self.heading(task);
@@ -455,13 +458,13 @@ impl AnsibleOutput {
                 lock(&self.state).free = *free;
                 self.console.say(&self.mark(&format!("PLAY [{play}]"), *checks));
             }
-            // Ansible's programs prune nothing.
+            // Ansible has no pruning.
             Event::PruneStarted { .. } => {}
             Event::PlayEmpty { play, .. } => {
                 self.console.say(&format!("\n{}\nskipping: no hosts matched", banner(&format!("PLAY [{play}]"))));
             }
             Event::TaskStarted { task, host } => {
-                if short_name(&task.module) != "meta" && !self.waits() {
+                if short_name(&task.module) != "meta" && !self.defers_headings() {
                     self.heading(task);
                 }
                 if self.style.starts {
@@ -477,7 +480,7 @@ impl AnsibleOutput {
             Event::ItemDone { task, host, result } => self.line(task, host, result),
             Event::Retry { task, host, left } => {
                 let own = task.name.split_once(" : ").map_or(task.name.as_str(), |(_, own)| own);
-                // As in Ansible, the attempt that follows is counted already.
+                // As in Ansible, the upcoming attempt is already counted.
                 let left = left - 1;
                 self.console.say(&self.paint.cyan(&format!("FAILED - RETRYING: [{host}]: {own} ({left} retries left).")));
             }

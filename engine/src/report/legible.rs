@@ -1,4 +1,4 @@
-//! Text fit to be shown, in each format that reports write.
+//! Escapes text for safe display in each report format.
 
 mod events;
 
@@ -8,8 +8,9 @@ use language::printable::{is_hidden, write_sign};
 pub use language::printable::{json, line, lines, original, value};
 use std::borrow::Cow;
 
-/// Replaces control and invisible characters with visible escapes, as the last step before a terminal or a file for people. With `colours`,
-/// this program's own colour codes pass.
+/// Replaces control and invisible characters with visible escapes, as the last step before writing
+/// to a terminal or a human-readable file. With `colours`, this program's own colour codes are
+/// kept.
 pub(super) fn screened(text: &str, colours: bool) -> Cow<'_, str> {
     if text.bytes().all(|b| matches!(b, b' '..=b'~' | b'\n' | b'\t')) {
         return Cow::Borrowed(text);

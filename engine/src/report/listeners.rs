@@ -1,4 +1,4 @@
-//! What hears of a run beside its output: callbacks that users of Ansible know, and notifications of its end.
+//! Ansible-compatible callbacks and end-of-run notifications.
 
 mod json;
 mod junit;
@@ -31,7 +31,7 @@ use std::collections::HashSet;
 use std::sync::Mutex;
 use std::time::Duration;
 
-/// How long a server may take for a message: the run waits for it.
+/// The timeout for delivering a message, which blocks the run.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Returns the string field `name` of an event's data, or an empty string.
@@ -39,7 +39,7 @@ fn text<'a>(data: &'a Map<String, Json>, name: &str) -> &'a str {
     data.get(name).and_then(Json::as_str).unwrap_or_default()
 }
 
-/// The name of an event's task, with its role.
+/// Returns the name of an event's task, prefixed with its role.
 fn task(data: &Map<String, Json>) -> String {
     match text(data, "role") {
         "" => text(data, "task").to_owned(),
@@ -47,7 +47,7 @@ fn task(data: &Map<String, Json>) -> String {
     }
 }
 
-/// Prints a warning to stderr that a callback or notification failed. A run never fails for that.
+/// Warns on stderr that a callback or notification failed. Such failures never fail the run.
 fn regret(what: &str, why: &str) {
     tell(&format!("[WARNING]: {what}: {}\n", super::legible::line(why)));
 }
@@ -74,7 +74,7 @@ fn post(url: &str, body: &Json, agent: &str, validate_certs: bool) -> Result<(),
     }
 }
 
-/// Hears events of runs that have another output than Ansible's.
+/// Emits job events for runs that do not use the Ansible-style output.
 pub(crate) struct Hearing {
     events: super::ansible::JobEvents,
     begun: Mutex<HashSet<u32>>,

@@ -1,4 +1,5 @@
-//! A run as it happens, task by task: hosts that came to the same share a line. Failures stand once more at the end.
+//! Live output of a run, task by task. Hosts with the same result share a line, and failures are
+//! repeated at the end.
 
 mod ending;
 mod progress;
@@ -27,7 +28,7 @@ pub struct Live {
     verbosity: u8,
     quiet: bool,
     started: Instant,
-    /// The lines of a terminal that tell who is at work.
+    /// The progress bars, if stderr is a terminal.
     bars: Option<MultiProgress>,
     state: Arc<Mutex<State>>,
 }
@@ -37,14 +38,15 @@ struct State {
     tally: Tally,
     failures: Vec<ending::Failure>,
     warnings: Vec<String>,
-    /// True if what is no longer declared goes: each of it is named.
+    /// True while undeclared resources are being pruned; each one is then listed.
     prunes: bool,
-    /// Warnings that somebody has read in the plan of this run.
+    /// Warnings already shown in this run's plan.
     told_before: HashSet<String>,
 }
 
 impl Live {
-    /// `quiet` shows progress and failures only, for plans: their changes come as a whole.
+    /// Creates the output. `quiet` shows only progress and failures, for plans, whose changes are
+    /// printed together afterwards.
     pub fn new(verbosity: u8, quiet: bool) -> Live {
         let terminal = std::io::stderr().is_terminal();
         let progress = Progress::new(terminal);
@@ -60,7 +62,7 @@ impl Live {
         let state = Arc::new(Mutex::new(state));
         let paint = Paint::stderr();
         if !terminal {
-            // CI systems end jobs that say nothing for long.
+            // CI systems kill jobs that are silent for too long.
             let state = Arc::downgrade(&state);
             std::thread::spawn(move || {
                 while let Some(state) = state.upgrade() {
@@ -80,7 +82,7 @@ impl Live {
     /// Prints a line to stderr, above the progress bars if there are any.
     fn say(&self, text: &str) {
         match &self.bars {
-            // The bars give way to the line and come back below it.
+            // Clear the bars, print the line, and redraw them below it.
             Some(bars) => bars.suspend(|| tell(&format!("{text}\n"))),
             None => {
                 lock(&self.state).progress.spoke();
@@ -119,7 +121,7 @@ impl Live {
         if result.is_failure() {
             failures.push((host.to_string(), task.clone(), result.clone()));
         }
-        // Who wants details gets those of each host.
+        // Verbose output has a separate line for each host.
         let (own, shared) = if self.verbosity > 0 { (told, None) } else { (None, told) };
         let mut lines = tally.pass(host, task.id, &task.name, shared, result.is_failure());
         lines.extend(own.map(|told| told.line(host)));
@@ -136,7 +138,7 @@ impl Live {
         }
         let mut line = format!("       item  {host}  {}  {}", task.name, result.item.as_deref().unwrap_or_default());
         if speaks {
-            let _ = write!(line, "\n{}", message_of(&result.value));
+            let _ = write!(line, "\n{}", debug_message(&result.value));
         }
         self.say(&line);
     }
@@ -145,7 +147,7 @@ impl Live {
     fn told(&self, task: &TaskName, result: &TaskResult) -> Option<Told> {
         let p = self.paint;
         let failed = matches!(result.status, Status::Failed | Status::Unreachable);
-        // What a loop has to say was said item by item.
+        // A loop's messages were already printed per item.
         let debug = is_debug(task, result) && !result.looped;
         if self.quiet && self.verbosity == 0 {
             return None;
@@ -166,24 +168,24 @@ impl Live {
         let delegate = result.delegate.as_ref().map(|delegate| format!(" (on {delegate})")).unwrap_or_default();
         let mut line = String::new();
         if debug {
-            let _ = write!(line, "\n{}", message_of(&result.value));
+            let _ = write!(line, "\n{}", debug_message(&result.value));
         }
         if failed {
-            // Messages are fit to be shown already, and problems are not.
+            // Messages are already escaped, but diagnostics are not.
             let whole = result.reason();
-            // What ends the work on a host is told whole at the end of the run.
+            // A fatal failure is printed in full at the end of the run.
             let reason = match whole.split_once('\n') {
                 Some((first, _)) if self.verbosity == 0 && result.is_failure() => &format!("{first} …"),
                 _ => whole,
             };
             let _ = write!(line, "\n{}", indented(&if result.problem.is_some() { lines(reason) } else { reason.into() }));
         }
-        // What failed half way has left something.
+        // A task that failed partway may have left changes behind.
         let half = failed && result.changes.iter().any(Change::lasts);
         if self.verbosity > 0 || self.quiet || half || lock(&self.state).prunes {
             self.append_details(&mut line, result);
         }
-        // Colours have no width of their own.
+        // Pad before colouring, since colour codes would count towards the width.
         let mark = colour(p, &format!("{mark:>11}"));
         Some(Told { troubled: failed, mark, task: format!("{}{delegate}", task.name), text: line, elapsed: result.elapsed })
     }
@@ -218,10 +220,11 @@ impl Live {
         }
     }
 
-    /// Hides the progress bars while `ask` talks to the user. Unlike suspending them, this does not block the hosts that still work.
+    /// Hides the progress bars while `ask` prompts the user. Unlike suspending them, this does not
+    /// block hosts that are still running.
     pub(crate) fn without_progress<T>(&self, ask: impl FnOnce() -> T) -> T {
         let Some(bars) = &self.bars else { return ask() };
-        // Bars that cannot be cleared only stay on the screen.
+        // If clearing fails, the bars simply stay on the screen.
         let _ = bars.clear();
         bars.set_draw_target(progress::draw_target(false));
         let answer = ask();
@@ -229,7 +232,7 @@ impl Live {
         answer
     }
 
-    /// Leaves out warnings that were told already.
+    /// Suppresses warnings that were already shown.
     pub(crate) fn skip_warnings(&self, told: &[String]) {
         lock(&self.state).told_before.extend(told.iter().cloned());
     }
@@ -251,7 +254,7 @@ impl Live {
         ending::failures(failures, self.paint)
     }
 
-    /// What is shown when the run is over: the failures, then what hosts did in numbers.
+    /// Returns the final report: the failures, then the totals.
     pub fn finish(&self, counts: &[(String, Counts)]) -> String {
         format!("{}\n{}\n", self.failures(), ending::totals(counts, self.started.elapsed(), self.paint))
     }
@@ -262,8 +265,8 @@ fn is_debug(task: &TaskName, result: &TaskResult) -> bool {
     crate::playbook::short_name(&task.module) == "debug" && result.status == Status::Ok
 }
 
-/// What `debug` says: every return value but what the program adds.
-fn message_of(value: &Value) -> String {
+/// Returns the output of `debug`: its return values, without those that the engine adds.
+fn debug_message(value: &Value) -> String {
     let map = value.as_map().cloned().unwrap_or_default();
     let named = |key: &str| map.get(key).map(Value::to_string).unwrap_or_default();
     let variables = [named("ansible_loop_var"), named("ansible_index_var")];

@@ -1,4 +1,4 @@
-//! Results as `ansible` shows those of a single task: a line a host, or its result as JSON.
+//! Output in the style of ad hoc `ansible` commands: one line or one JSON result per host.
 
 use super::ansible::{diff, four_spaces};
 use super::legible::{self, json, lines};
@@ -8,13 +8,13 @@ use crate::event::{Changed, Event, Observer, Status, TaskName, TaskResult};
 use crate::playbook::short_name;
 use modules::value::{Map, Value};
 
-/// Modules whose output is shown as it is.
-const COMMANDS: [&str; 4] = ["command", "shell", "raw", "script"];
+/// Modules whose output is printed verbatim.
+const COMMAND_MODULES: [&str; 4] = ["command", "shell", "raw", "script"];
 
 /// Writes to standard output.
 pub struct Minimal {
     paint: Paint,
-    /// All of a host's result on one line.
+    /// If true, each host's result is printed on one line.
     one_line: bool,
     diff: bool,
     diff_context: usize,
@@ -51,10 +51,10 @@ impl Minimal {
             Status::Ok if result.changed == Changed::No => "SUCCESS",
             Status::Ok | Status::Unknown => "CHANGED",
         };
-        // What is included is told by its tasks.
+        // Included tasks print their own results.
         map.shift_remove("include");
         map.shift_remove("diff");
-        let is_command = COMMANDS.contains(&short_name(&task.module)) && !map.contains_key("ansible_job_id");
+        let is_command = COMMAND_MODULES.contains(&short_name(&task.module)) && !map.contains_key("ansible_job_id");
         let text = match map.get("rc") {
             Some(rc) if is_command => self.command(host, word, rc, &map),
             None if is_command && map.contains_key("results") => self.command(host, word, &Value::Int(-1), &map),
@@ -102,7 +102,7 @@ fn say(text: &str) {
     print(&format!("{text}\n"));
 }
 
-/// JSON on one line as the callback `oneline` writes it: a blank after colons only.
+/// Formats JSON as the `oneline` callback does: on one line, with a space after colons only.
 fn oneline(json: &serde_json::Value) -> String {
     use serde_json::Value as J;
     match json {

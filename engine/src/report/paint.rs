@@ -1,12 +1,13 @@
-//! Colours, where the terminal has them. `NO_COLOR` forbids them, `FORCE_COLOR` and `CLICOLOR_FORCE` ask for them in logs, too.
+//! Terminal colours. `NO_COLOR` disables them; `FORCE_COLOR` and `CLICOLOR_FORCE` enable them even
+//! without a terminal.
 
 use anstyle::{AnsiColor, Style};
 use std::io::IsTerminal;
 
-/// Paints text, or leaves it plain.
+/// Colours text, or leaves it plain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Paint {
-    /// True if to use colours.
+    /// Whether to use colours.
     pub colour: bool,
 }
 
@@ -22,19 +23,19 @@ impl Paint {
     fn with(self, style: Style, text: &str) -> String {
         if self.colour { format!("{style}{text}{style:#}") } else { text.to_string() }
     }
-    /// Colours text green, as for what is created.
+    /// Colours text green, used for creations.
     pub fn green(self, text: &str) -> String {
         self.with(AnsiColor::Green.on_default(), text)
     }
-    /// Colours text yellow, as for what changes.
+    /// Colours text yellow, used for changes.
     pub fn yellow(self, text: &str) -> String {
         self.with(AnsiColor::Yellow.on_default(), text)
     }
-    /// Colours text red, as for what is removed or has failed.
+    /// Colours text red, used for removals and failures.
     pub fn red(self, text: &str) -> String {
         self.with(AnsiColor::Red.on_default(), text)
     }
-    /// Colours text cyan, as for commands that run and hunk headers of diffs.
+    /// Colours text cyan, used for commands and diff hunk headers.
     pub fn cyan(self, text: &str) -> String {
         self.with(AnsiColor::Cyan.on_default(), text)
     }
@@ -42,7 +43,7 @@ impl Paint {
     pub fn dim(self, text: &str) -> String {
         self.with(Style::new().dimmed(), text)
     }
-    /// Makes text bold, as for headings.
+    /// Makes text bold, used for headings.
     pub fn bold(self, text: &str) -> String {
         self.with(Style::new().bold(), text)
     }
@@ -56,7 +57,7 @@ pub(super) fn own(text: &str) -> usize {
     sequence.map_or(0, |sequence| sequence.len() + 1)
 }
 
-/// How wide the terminal is that standard output goes to, if it is one.
+/// Returns the terminal width, if stdout is a terminal.
 pub fn columns() -> Option<usize> {
     let size = rustix::termios::tcgetwinsize(std::io::stdout()).ok()?;
     (size.ws_col > 0).then_some(size.ws_col.into())

@@ -1,5 +1,5 @@
-//! Where a run's time went: by phase, host and task, and along its critical path, with what another playbook could save; as text, and as a
-//! file for trace viewers.
+//! Profiles a run by phase, host, task and critical path, and suggests playbook changes that would
+//! save time. Renders as text or as a trace file.
 
 mod advice;
 mod path;
@@ -16,10 +16,10 @@ use std::fmt::Write;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-/// How many hosts, tasks and steps of the path the text names.
+/// The maximum number of hosts, tasks and critical path steps listed.
 const MOST: usize = 10;
 
-/// Hears a run and keeps what took how long.
+/// An observer that records task durations.
 pub struct Profiler {
     started: Instant,
     state: Mutex<State>,
@@ -27,24 +27,24 @@ pub struct Profiler {
 
 #[derive(Default)]
 struct State {
-    /// When the first play began.
+    /// When the first play started.
     plays: Option<Instant>,
     running: HashMap<(u32, String), Instant>,
-    /// How many items of a loop are done.
+    /// The number of finished items of each running loop.
     items: HashMap<(u32, String), usize>,
     spans: Vec<Span>,
 }
 
-/// Something that took time on a host.
+/// A timed activity on a host.
 #[derive(Debug, Clone)]
 struct Span {
     host: String,
     what: String,
-    /// Where it stands, `file:line`; none for connections.
+    /// The task's `file:line`; `None` for connections.
     place: Option<String>,
-    /// The module as written; none for connections.
+    /// The module name as written; empty for connections.
     module: String,
-    /// How many items of a loop were not skipped.
+    /// The number of loop items that were not skipped.
     items: usize,
     is_skipped: bool,
     began: Duration,
@@ -56,7 +56,7 @@ impl Span {
         self.ended.saturating_sub(self.began)
     }
 
-    /// The module without its collection.
+    /// Returns the module name without its collection.
     fn module(&self) -> &str {
         self.module.rsplit('.').next().unwrap_or_default()
     }
@@ -74,7 +74,7 @@ impl Span {
     }
 }
 
-/// What a run's time was spent on. Times are counted from when the run was asked for.
+/// A run's timings, relative to the start of the run.
 pub struct Profile {
     whole: Duration,
     reading: Duration,
@@ -83,12 +83,12 @@ pub struct Profile {
 }
 
 impl Profiler {
-    /// For a run whose time counts from `started`.
+    /// Creates a profiler that measures from `started`.
     pub fn new(started: Instant) -> Profiler {
         Profiler { started, state: Mutex::default() }
     }
 
-    /// The profile of what was heard, with the time that connections took.
+    /// Builds the profile from the recorded tasks and the connection timings.
     pub fn profile(&self, connections: &[Timing]) -> Profile {
         let state = lock(&self.state);
         let since = |at: Instant| at.saturating_duration_since(self.started);
@@ -142,9 +142,9 @@ impl Observer for Profiler {
     }
 }
 
-/// How a host spent the run.
+/// A breakdown of a host's time.
 #[derive(Default, Clone, Copy, PartialEq, Debug)]
-struct Shares {
+struct TimeBreakdown {
     connecting: Duration,
     executing: Duration,
     waiting: Duration,
@@ -152,25 +152,25 @@ struct Shares {
 
 impl Profile {
     /// Returns, for each host, the time spent connecting, executing and waiting between tasks.
-    fn shares(&self) -> IndexMap<&str, Shares> {
-        let mut all: IndexMap<&str, (Shares, Duration, Duration)> = IndexMap::new();
+    fn shares(&self) -> IndexMap<&str, TimeBreakdown> {
+        let mut all: IndexMap<&str, (TimeBreakdown, Duration, Duration)> = IndexMap::new();
         let connections = by_host(&self.connections);
         for task in &self.tasks {
             let own = connections.get(&*task.host).into_iter().flatten();
             let connecting: Duration = own.map(|connection| connection.overlap(task)).sum();
-            let (shares, first, last) = all.entry(&task.host).or_insert((Shares::default(), task.began, task.ended));
+            let (shares, first, last) = all.entry(&task.host).or_insert((TimeBreakdown::default(), task.began, task.ended));
             shares.connecting += connecting.min(task.length());
             shares.executing += task.length().saturating_sub(connecting);
             (*first, *last) = ((*first).min(task.began), (*last).max(task.ended));
         }
         for connection in self.ways() {
-            let entry = all.entry(&connection.host).or_insert((Shares::default(), connection.began, connection.ended));
+            let entry = all.entry(&connection.host).or_insert((TimeBreakdown::default(), connection.began, connection.ended));
             entry.0.connecting += connection.length();
             (entry.1, entry.2) = (entry.1.min(connection.began), entry.2.max(connection.ended));
         }
-        let whole = |(host, (shares, first, last)): (_, (Shares, Duration, Duration))| {
+        let whole = |(host, (shares, first, last)): (_, (TimeBreakdown, Duration, Duration))| {
             let busy = shares.connecting + shares.executing;
-            (host, Shares { waiting: last.saturating_sub(first).saturating_sub(busy), ..shares })
+            (host, TimeBreakdown { waiting: last.saturating_sub(first).saturating_sub(busy), ..shares })
         };
         all.into_iter().map(whole).collect()
     }
@@ -201,14 +201,14 @@ impl Profile {
     pub fn text(&self, paint: Paint) -> String {
         let mut out =
             format!("\n{} {} in all, {} until the first play\n", paint.bold("profile:"), seconds(self.whole), seconds(self.reading));
-        self.hosts_text(&mut out, paint);
-        self.tasks_text(&mut out, paint);
-        self.path_text(&mut out, paint);
+        self.write_hosts(&mut out, paint);
+        self.write_tasks(&mut out, paint);
+        self.write_critical_path(&mut out, paint);
         self.advice_text(&mut out, paint);
         out
     }
 
-    fn hosts_text(&self, out: &mut String, paint: Paint) {
+    fn write_hosts(&self, out: &mut String, paint: Paint) {
         let mut shares: Vec<_> = self.shares().into_iter().collect();
         shares.sort_by_key(|(_, s)| std::cmp::Reverse(s.connecting + s.executing));
         let width = shares.iter().take(MOST).map(|(host, _)| host.len()).max().unwrap_or(0).max(16);
@@ -226,7 +226,7 @@ impl Profile {
         }
     }
 
-    fn tasks_text(&self, out: &mut String, paint: Paint) {
+    fn write_tasks(&self, out: &mut String, paint: Paint) {
         let slowest = self.slowest();
         let _ = writeln!(out, "{}", paint.dim(&format!("  longest     mean  {}", list_heading("tasks", slowest.len()))));
         for (span, sum, count) in slowest.iter().take(MOST) {
@@ -235,7 +235,7 @@ impl Profile {
         }
     }
 
-    fn path_text(&self, out: &mut String, paint: Paint) {
+    fn write_critical_path(&self, out: &mut String, paint: Paint) {
         let path = self.critical_path();
         let inside: Duration = path.iter().map(|step| step.length()).sum();
         let heading = format!("  critical path: {} of {} in {} steps", seconds(inside), seconds(self.whole), path.len());
@@ -261,7 +261,7 @@ fn list_heading(what: &str, count: usize) -> String {
     if count > MOST { format!("{what} (the longest {MOST} of {count})") } else { what.to_owned() }
 }
 
-/// `0.052s` below a second, `1.39s` above.
+/// Formats a duration as `0.052s` if it is under a second, else as `1.39s`.
 fn seconds(time: Duration) -> String {
     let s = time.as_secs_f64();
     if s < 1.0 { format!("{s:.3}s") } else { format!("{s:.2}s") }
@@ -286,7 +286,8 @@ mod tests {
         }
     }
 
-    /// `b` is slow to reach and slow in the first task; both wait for both before `second`. `a` is reached again within the last.
+    /// `b` is slow to connect and slow in the first task. Both hosts start `second` together, and
+    /// `a` reconnects during the last task.
     fn two_hosts() -> Profile {
         Profile {
             whole: Duration::from_millis(1000),

@@ -1,4 +1,4 @@
-//! What a run that ended early left undone, and how it goes on.
+//! Lists the work that an interrupted run left unfinished.
 
 use super::legible::line;
 use super::paint::Paint;
@@ -6,7 +6,8 @@ use crate::event::UnfinishedHost;
 use indexmap::IndexMap;
 use std::fmt::Write;
 
-/// Renders the `Not done:` section, with one line for hosts that have the same tasks and handlers left. Is empty if nothing is left.
+/// Renders the `Not done:` section, with one line per group of hosts that have the same tasks and
+/// handlers left. Returns an empty string if nothing is left.
 pub fn render(undone: &[UnfinishedHost], paint: Paint) -> String {
     let mut groups: IndexMap<String, Vec<&str>> = IndexMap::new();
     for left in undone {

@@ -1,4 +1,4 @@
-//! The terminal of the person who runs the program, wherever its output goes: questions are asked there.
+//! Prompts on the user's terminal, even if output is redirected.
 
 use super::legible::screened;
 use crate::vars::lock;
@@ -9,7 +9,7 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, IsTerminal, Result, Write};
 use std::sync::Mutex;
 
-/// Where somebody can be asked.
+/// An interactive terminal.
 pub(crate) struct Terminal(File);
 
 impl Terminal {
@@ -17,7 +17,8 @@ impl Terminal {
     /// even those started by hand.
     pub(crate) fn open() -> Option<Terminal> {
         let streams = [std::io::stdin().is_terminal(), std::io::stdout().is_terminal(), std::io::stderr().is_terminal()];
-        // A session may have a terminal that is not its own: then only the streams lead there.
+        // If the terminal is not the controlling terminal, it is only reachable through the
+        // standard streams.
         let own = streams.contains(&true).then(|| "/dev/tty".to_owned());
         let others = (0..3).filter(|number| streams[*number]).map(|number| format!("/proc/self/fd/{number}"));
         own.into_iter().chain(others).find_map(|path| File::options().read(true).write(true).open(path).ok()).map(Terminal)
@@ -33,21 +34,22 @@ impl Terminal {
         self.say(question)?;
         let mut line = String::new();
         if BufReader::new(&self.0).read_line(&mut line)? == 0 {
-            // Whoever ends the input instead of a line leaves the question's line open.
+            // End of input does not echo a newline, so end the prompt's line here.
             self.say("\n")?;
         }
         Ok(line.trim_end_matches(['\r', '\n']).to_owned())
     }
 }
 
-/// Where progress is drawn: standard error, whose terminal may be closed at any time. The library's own screen ends the program then.
+/// Draws progress on stderr, whose terminal may be closed at any time. indicatif's own draw target
+/// would abort the program in that case.
 #[derive(Debug, Default)]
 pub(crate) struct Screen(Mutex<String>);
 
 impl Screen {
     /// Appends formatted text to the buffer that `flush` writes to stderr.
     fn put(&self, text: std::fmt::Arguments<'_>) -> Result<()> {
-        // Writing into a String cannot fail.
+        // Writing to a `String` cannot fail.
         let _ = lock(&self.0).write_fmt(text);
         Ok(())
     }
@@ -103,7 +105,7 @@ impl TermLike for Screen {
     }
 }
 
-/// Says what is asked for where the person sees it; on standard error if there is no terminal.
+/// Shows a prompt on the terminal, or on stderr if there is no terminal.
 pub(crate) fn prompt(text: &str) {
     if Terminal::open().is_none_or(|terminal| terminal.say(text).is_err()) {
         super::output::tell(text);

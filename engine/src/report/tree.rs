@@ -1,4 +1,5 @@
-//! `ansible --tree` and the callback `tree`: the result of each host in a file of its name.
+//! `ansible --tree` and the `tree` callback: write each host's result to a file named after the
+//! host.
 
 use super::ansible::{JobEvent, Listener, familiar_json};
 use super::output::tell;
@@ -9,17 +10,17 @@ use modules::value::{Map, Value};
 use serde_json::Value as Json;
 use std::path::{Path, PathBuf};
 
-/// Writes results into a folder.
+/// Writes results to a directory.
 #[derive(Debug)]
 pub struct Tree {
     folder: PathBuf,
 }
 
 impl Tree {
-    /// Creates the writer of results for `folder`, and the folder if it is missing.
+    /// Creates a writer for the directory `folder`, creating the directory if necessary.
     ///
     /// # Errors
-    /// The folder cannot be made.
+    /// The directory cannot be created.
     pub fn of(folder: &Path) -> Result<Tree> {
         let failed = |e: std::io::Error| {
             let error = Diagnostic::new(Kind::System, format!("cannot make the folder `{}`", folder.display()));
@@ -29,10 +30,10 @@ impl Tree {
         Ok(Tree { folder: folder.to_owned() })
     }
 
-    /// Writes a result as JSON to the file named after the host, and only warns if that fails. Skips names that hold `/` or start with a
-    /// dot.
+    /// Writes a result as JSON to the file named after the host, and only warns if that fails.
+    /// Skips names that contain `/` or start with a dot.
     fn write(&self, host: &str, result: &Json) {
-        // A name that leads elsewhere is none of a file here.
+        // Reject host names that could escape the directory.
         if host.contains('/') || host.starts_with('.') {
             return;
         }
@@ -63,7 +64,7 @@ impl Observer for Tree {
     }
 }
 
-/// The callback `tree`, of playbooks.
+/// The `tree` callback for playbook runs.
 impl Listener for Tree {
     fn hear(&self, event: &JobEvent, say: &mut dyn FnMut()) {
         say();

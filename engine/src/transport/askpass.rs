@@ -1,7 +1,8 @@
-//! ssh asks for a password: `engine` itself is its askpass helper and gets it over a private socket.
+//! Supplies passwords to ssh. `engine` acts as its own askpass helper and fetches the password over
+//! a private socket.
 //!
-//! The password is in no file, argument or environment variable; the helper knows only where to ask
-//! (<https://man.openbsd.org/ssh#ENVIRONMENT>, `SSH_ASKPASS`).
+//! The password never appears in a file, argument or environment variable; the helper only gets the
+//! socket's path (<https://man.openbsd.org/ssh#ENVIRONMENT>, `SSH_ASKPASS`).
 
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
@@ -9,10 +10,10 @@ use std::process::ExitCode;
 use tokio::io::AsyncWriteExt;
 use tokio::net::UnixListener;
 
-/// Names the socket to the helper.
-const VARIABLE: &str = "ENGINE_ASKPASS";
+/// The environment variable that passes the socket's path to the helper.
+const SOCKET_VARIABLE: &str = "ENGINE_ASKPASS";
 
-/// Gives passwords to the helpers of one ssh until it is dropped.
+/// Serves the password to the askpass helpers of one ssh process until dropped.
 #[derive(Debug)]
 pub(crate) struct Desk {
     socket: PathBuf,
@@ -20,7 +21,8 @@ pub(crate) struct Desk {
 }
 
 impl Desk {
-    /// Listens on `socket`, in a private folder, and sends the password to each process of the same user that connects.
+    /// Listens on `socket`, in a private directory, and sends the password to each process of the
+    /// same user that connects.
     pub(crate) fn open(socket: PathBuf, password: String) -> io::Result<Desk> {
         let _ = std::fs::remove_file(&socket);
         let listener = UnixListener::bind(&socket)?;
@@ -35,11 +37,12 @@ impl Desk {
         Ok(Desk { socket, serving })
     }
 
-    /// Returns the environment variables that make ssh run `program` as its askpass helper and tell it this socket.
+    /// Returns the environment variables that make ssh run `program` as its askpass helper with
+    /// this socket.
     pub(crate) fn environment(&self, program: &Path) -> Vec<(&'static str, PathBuf)> {
         let display = std::env::var_os("DISPLAY").unwrap_or_else(|| ":".into());
         vec![
-            (VARIABLE, self.socket.clone()),
+            (SOCKET_VARIABLE, self.socket.clone()),
             ("SSH_ASKPASS", program.to_owned()),
             ("SSH_ASKPASS_REQUIRE", "force".into()),
             ("DISPLAY", display.into()),
@@ -54,10 +57,10 @@ impl Drop for Desk {
     }
 }
 
-/// Acts as ssh's askpass helper if this process was started as one: prints the password and returns the exit code. Returns `None`
-/// otherwise. Must be called first of all.
+/// Acts as ssh's askpass helper if this process was started as one: prints the password and returns
+/// the exit code. Returns `None` otherwise. Must be called before anything else.
 pub fn answer() -> Option<ExitCode> {
-    let socket = std::env::var_os(VARIABLE)?;
+    let socket = std::env::var_os(SOCKET_VARIABLE)?;
     let prompt = std::env::args().nth(1).unwrap_or_default();
     if !asks_password(&prompt) {
         return Some(ExitCode::FAILURE);
@@ -71,7 +74,8 @@ pub fn answer() -> Option<ExitCode> {
     Some(if fetch().is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Returns true if a prompt of ssh wants the login password: not a key's passphrase, not a yes to an unknown host key.
+/// Returns true if an ssh prompt asks for the login password, rather than a key's passphrase or
+/// confirmation of a host key.
 fn asks_password(prompt: &str) -> bool {
     let prompt = prompt.to_lowercase();
     !["(yes/no", "passphrase", "fingerprint", "pin for", "confirm user presence"].iter().any(|other| prompt.contains(other))

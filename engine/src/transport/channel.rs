@@ -1,4 +1,4 @@
-//! A started command on a host: its three streams and how it ends.
+//! A running command on a host: its standard streams and exit code.
 
 use futures::future::BoxFuture;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -8,31 +8,31 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::sync::watch;
 
-/// How much of standard error is kept for messages.
+/// The number of trailing stderr bytes kept for error messages.
 pub(crate) const TAIL: usize = 16 << 10;
 
-/// How many files the connection to a host may have open, and this process beside them.
-const FILES: (u64, u64) = (8, 512);
+/// The open files needed per host connection, and by the rest of this process.
+const OPEN_FILE_BUDGET: (u64, u64) = (8, 512);
 
-/// How many files this process might have open when it began, which is for the programs that it starts.
-static USUAL: OnceLock<Rlimit> = OnceLock::new();
+/// The original open file limit, which is restored for child processes.
+static ORIGINAL_FILE_LIMIT: OnceLock<Rlimit> = OnceLock::new();
 
 /// Raises this process's limit of open files to what connections to `hosts` hosts need, as far as the hard limit allows.
 pub(crate) fn make_room(hosts: usize) {
-    let (usual, needed) = (getrlimit(Resource::Nofile), hosts as u64 * FILES.0 + FILES.1);
+    let (usual, needed) = (getrlimit(Resource::Nofile), hosts as u64 * OPEN_FILE_BUDGET.0 + OPEN_FILE_BUDGET.1);
     if usual.current.is_some_and(|current| current < needed) {
         let current = Some(usual.maximum.map_or(needed, |most| most.min(needed)));
-        // Where it is not allowed, the connection that is one too many tells.
+        // If this fails, the connection that exceeds the limit reports the error.
         let _ = setrlimit(Resource::Nofile, Rlimit { current, ..usual });
-        let _ = USUAL.set(usual);
+        let _ = ORIGINAL_FILE_LIMIT.set(usual);
     }
 }
 
-/// Sets how many files another process may have open.
+/// Sets another process's open file limit.
 #[cfg(target_os = "linux")]
 fn limit_files(process: u32, limit: Rlimit) {
     let pid = i32::try_from(process).ok().and_then(rustix::process::Pid::from_raw);
-    // It may be over already.
+    // The process may have exited already.
     let _ = pid.map(|pid| rustix::process::prlimit(Some(pid), Resource::Nofile, limit));
 }
 
@@ -40,7 +40,8 @@ fn limit_files(process: u32, limit: Rlimit) {
 #[cfg(not(target_os = "linux"))]
 fn limit_files(_process: u32, _limit: Rlimit) {}
 
-/// Exit code of a process, 128 + signal if a signal ended it; 255 if the connection did.
+/// A process's exit code: 128 + the signal number if it was killed, or 255 if the connection was
+/// lost.
 pub(crate) type Ending = BoxFuture<'static, i32>;
 
 /// A running command on a host.
@@ -51,17 +52,18 @@ pub(crate) struct Channel {
     pub(crate) stdout: Box<dyn AsyncRead + Send + Unpin>,
     /// Its standard error.
     pub(crate) stderr: Box<dyn AsyncRead + Send + Unpin>,
-    /// Its end.
+    /// Resolves to its exit code.
     pub(crate) ending: Ending,
 }
 
 impl Channel {
-    /// Starts a program of this machine under a name, in a process group of its own so that Ctrl-C reaches only `engine`.
+    /// Starts a local program with `name` as `argv[0]`, in its own process group so that Ctrl-C
+    /// reaches only `engine`.
     pub(crate) fn local(program: &Path, name: &Path, args: &[&str]) -> std::io::Result<Channel> {
         let mut command = tokio::process::Command::new(program);
         command.arg0(name).args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).process_group(0);
         let mut child = command.spawn()?;
-        if let (Some(usual), Some(id)) = (USUAL.get(), child.id()) {
+        if let (Some(usual), Some(id)) = (ORIGINAL_FILE_LIMIT.get(), child.id()) {
             limit_files(id, *usual);
         }
         let missing = || std::io::Error::other("a pipe is missing");
@@ -74,13 +76,13 @@ impl Channel {
     }
 }
 
-/// The exit code of a status, as a shell gives it.
+/// Converts an exit status to an exit code, as a shell does.
 fn code(status: std::process::ExitStatus) -> i32 {
     use std::os::unix::process::ExitStatusExt;
     status.code().or_else(|| status.signal().map(|signal| 128 + signal)).unwrap_or(255)
 }
 
-/// The last of what a stream said, read in the background.
+/// The tail of a stream, read in the background.
 #[derive(Debug, Clone)]
 pub(crate) struct Tail {
     text: Arc<Mutex<Vec<u8>>>,
@@ -107,12 +109,12 @@ impl Tail {
         Tail { text, grown }
     }
 
-    /// What was said so far.
+    /// Returns the buffered output as text.
     pub(crate) fn text(&self) -> String {
         String::from_utf8_lossy(&self.text.lock().unwrap_or_else(PoisonError::into_inner)).into_owned()
     }
 
-    /// The last lines, for a message.
+    /// Returns the last lines, for an error message.
     pub(crate) fn last_lines(&self) -> Vec<String> {
         last_lines(&self.text())
     }
@@ -132,12 +134,12 @@ impl Tail {
         }
     }
 
-    /// All that is kept, as it was said.
+    /// Returns the buffered output as raw bytes.
     pub(crate) fn bytes(&self) -> Vec<u8> {
         self.text.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Waits for the stream's end, a short while at most: a background process may hold it open.
+    /// Waits for the stream to end, but only briefly, since a background process may hold it open.
     pub(crate) async fn end(&self) {
         let mut grown = self.grown.clone();
         let ended = async { while grown.changed().await.is_ok() {} };

@@ -1,30 +1,30 @@
-//! Which cipher ssh is to prefer. OpenSSH begins with ChaCha20; where the processor has instructions for AES, that takes half the time for
-//! large files. What the user's own configuration says of ciphers stands.
+//! Chooses ssh's preferred cipher. OpenSSH defaults to ChaCha20, but with AES instructions, AES
+//! transfers large files in half the time. The user's own cipher configuration takes precedence.
 
 use std::path::PathBuf;
 use tokio::sync::OnceCell;
 
-/// OpenSSH's own choice, in another order.
-const ORDER: [&str; 6] =
+/// OpenSSH's default ciphers, reordered.
+const CIPHER_ORDER: [&str; 6] =
     ["aes128-gcm@openssh.com", "aes256-gcm@openssh.com", "chacha20-poly1305@openssh.com", "aes128-ctr", "aes192-ctr", "aes256-ctr"];
 
-/// What every distribution's configuration includes.
-const SYSTEM: &str = "/etc/ssh/ssh_config.d";
+/// The drop-in directory that every distribution's configuration includes.
+const SYSTEM_CONFIG_DIR: &str = "/etc/ssh/ssh_config.d";
 
 /// Returns the value for ssh's `Ciphers` option with AES first. Returns `None` if the processor or ssh lacks AES, or if the user's `args`
 /// or configuration may choose ciphers.
 pub(super) async fn preferred(args: &[String]) -> Option<&'static str> {
     static PREFERRED: OnceCell<Option<String>> = OnceCell::const_new();
-    // Another configuration may say something of ciphers too.
+    // A custom configuration file may also set ciphers.
     if args.iter().any(|arg| arg.starts_with("-F")) {
         return None;
     }
-    let find = async || if has_instructions() && !is_configured(&files()) { order(&known().await) } else { None };
+    let find = async || if has_aes_instructions() && !is_configured(&files()) { order(&known().await) } else { None };
     PREFERRED.get_or_init(find).await.as_deref()
 }
 
 /// Returns true if the processor has AES instructions.
-fn has_instructions() -> bool {
+fn has_aes_instructions() -> bool {
     #[cfg(target_arch = "x86_64")]
     return std::arch::is_x86_feature_detected!("aes");
     #[cfg(target_arch = "aarch64")]
@@ -33,22 +33,22 @@ fn has_instructions() -> bool {
     false
 }
 
-/// The ciphers that this ssh was built with.
+/// Returns the ciphers that the installed ssh supports.
 async fn known() -> String {
     let asked = tokio::process::Command::new("ssh").args(["-Q", "cipher"]).output().await;
     asked.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default()
 }
 
-/// Returns the ciphers of `ORDER` that ssh lists in `known`, joined by commas, or `None` if it lacks the first one.
+/// Returns the ciphers of `CIPHER_ORDER` that ssh lists in `known`, joined by commas, or `None` if it lacks the first one.
 fn order(known: &str) -> Option<String> {
-    let usable: Vec<&str> = ORDER.into_iter().filter(|cipher| known.lines().any(|line| line == *cipher)).collect();
-    (usable.first() == Some(&ORDER[0])).then(|| usable.join(","))
+    let usable: Vec<&str> = CIPHER_ORDER.into_iter().filter(|cipher| known.lines().any(|line| line == *cipher)).collect();
+    (usable.first() == Some(&CIPHER_ORDER[0])).then(|| usable.join(","))
 }
 
-/// The files that ssh reads by itself.
+/// Returns the configuration files that ssh reads by default.
 fn files() -> Vec<PathBuf> {
     let own = std::env::home_dir().map(|home| home.join(".ssh/config"));
-    let beside = std::fs::read_dir(SYSTEM).into_iter().flatten().flatten().map(|entry| entry.path());
+    let beside = std::fs::read_dir(SYSTEM_CONFIG_DIR).into_iter().flatten().flatten().map(|entry| entry.path());
     own.into_iter().chain([PathBuf::from("/etc/ssh/ssh_config")]).chain(beside).collect()
 }
 
@@ -56,7 +56,7 @@ fn files() -> Vec<PathBuf> {
 fn is_configured(files: &[PathBuf]) -> bool {
     let says = |line: &str| {
         let line = line.trim_start().to_ascii_lowercase();
-        line.starts_with("ciphers") || line.starts_with("include") && !line.contains(SYSTEM)
+        line.starts_with("ciphers") || line.starts_with("include") && !line.contains(SYSTEM_CONFIG_DIR)
     };
     files.iter().any(|file| std::fs::read(file).is_ok_and(|text| String::from_utf8_lossy(&text).lines().any(says)))
 }

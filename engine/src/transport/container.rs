@@ -1,37 +1,38 @@
-//! Containers, pods and file trees: a program of this machine starts command lines in them.
+//! Connections to containers, pods and chroots, through a local program that runs commands in them.
 
 use super::refuse_option_like;
 use crate::error::{Diagnostic, Result};
 use serde::{Deserialize, Serialize};
 
-// Earlier names of these types, for programs that use them.
+// Former names of these types, kept for compatibility.
 pub use self::{ContainerConnection as Inside, ContainerVariables as Told};
 
-/// The way into one.
+/// How to run commands in a container, pod or chroot.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct ContainerConnection {
-    /// The words before a command line that is to run there.
+    /// The command prefix, such as `docker exec -i NAME`.
     pub words: Vec<String>,
-    /// Who runs it, where that is known: the others have no say in it.
+    /// The user that commands run as, if known. Not every kind of connection lets the user be
+    /// chosen.
     pub user: Option<String>,
 }
 
-/// What is told of it by `ansible_…` variables.
+/// The connection's settings from `ansible_…` variables.
 pub struct ContainerVariables<'a> {
-    /// Its name: `ansible_host`, else that of the inventory.
+    /// The container's name: `ansible_host`, else the inventory name.
     pub name: &'a str,
     /// `ansible_user`.
     pub user: Option<String>,
-    /// The variable `ansible_KIND_…` of this ending.
+    /// Looks up the variable `ansible_KIND_…` with the given suffix.
     pub option: &'a mut dyn FnMut(&str) -> Result<Option<String>>,
 }
 
-/// The connections that this program has beside `ssh` and `local`.
+/// The supported connection types for containers, pods and chroots.
 pub const KINDS: [&str; 7] = ["docker", "podman", "kubectl", "lxc", "lxd", "incus", "chroot"];
 
-/// How else an option of the connection `kubectl` is called, in the inventory and in the environment. The names are those of the
-/// collection kubernetes.core.
-const OF_KUBECTL: [(&str, &[&str], &[&str]); 14] = [
+/// The inventory aliases and environment variables for each `kubectl` option. The names match the
+/// `kubernetes.core` collection.
+const KUBECTL_OPTION_ALIASES: [(&str, &[&str], &[&str]); 14] = [
     ("kubeconfig", &["config"], &["KUBECONFIG"]),
     ("context", &[], &["CONTEXT"]),
     ("host", &["server"], &["HOST", "SERVER"]),
@@ -50,14 +51,14 @@ const OF_KUBECTL: [(&str, &[&str], &[&str]); 14] = [
 
 /// Returns the inventory variables and the environment variables that set the option `ending` of a connection `kind`.
 pub fn names(kind: &str, ending: &str) -> (Vec<String>, Vec<String>) {
-    let more = OF_KUBECTL.iter().find(|(known, ..)| kind == "kubectl" && *known == ending);
+    let more = KUBECTL_OPTION_ALIASES.iter().find(|(known, ..)| kind == "kubectl" && *known == ending);
     let (others, variables) = more.map_or((&[][..], &[][..]), |(_, others, variables)| (*others, *variables));
     let inventory = std::iter::once(&ending).chain(others).map(|ending| format!("ansible_{kind}_{ending}")).collect();
     (inventory, variables.iter().map(|name| format!("K8S_AUTH_{name}")).collect())
 }
 
-/// The first option that would show a login on the command line.
-fn logins_in_words(option: &mut dyn FnMut(&str) -> Result<Option<String>>) -> Result<Option<&'static str>> {
+/// Returns the first option that would expose credentials on the command line.
+fn find_credential_option(option: &mut dyn FnMut(&str) -> Result<Option<String>>) -> Result<Option<&'static str>> {
     for ending in ["token", "username", "password"] {
         if option(ending)?.is_some() {
             return Ok(Some(ending));
@@ -66,7 +67,7 @@ fn logins_in_words(option: &mut dyn FnMut(&str) -> Result<Option<String>>) -> Re
     Ok(None)
 }
 
-/// Endings of the variables `ansible_KIND_…` that say how it is reached.
+/// The suffixes of the `ansible_KIND_…` variables that configure the connection.
 pub const OPTIONS: [&str; 27] = [
     "api_key",
     "ca_cert",
@@ -98,11 +99,12 @@ pub const OPTIONS: [&str; 27] = [
 ];
 
 impl ContainerConnection {
-    /// Builds the command prefix (`docker exec -i NAME` and the like) that runs commands in a container, pod or chroot of this kind.
+    /// Builds the command prefix, such as `docker exec -i NAME`, that runs commands in a container,
+    /// pod or chroot of this kind.
     ///
     /// # Errors
-    /// A name looks like an option, a `kubectl` login would show on the command line, a chroot's path is relative, or an option cannot be
-    /// read.
+    /// A name looks like an option, `kubectl` credentials would appear on the command line, a
+    /// chroot's path is relative, or an option cannot be read.
     pub fn new(kind: &str, told: ContainerVariables<'_>) -> Result<ContainerConnection> {
         let ContainerVariables { name, user, option } = told;
         refuse_option_like(name)?;
@@ -124,13 +126,13 @@ impl ContainerConnection {
                 words.push(option("host")?.unwrap_or_else(|| name.into()));
             }
             "kubectl" => {
-                if let Some(ending) = logins_in_words(option)? {
+                if let Some(ending) = find_credential_option(option)? {
                     let error =
                         Diagnostic::input(format!("the connection `kubectl` takes no `{ending}`: all users of this machine could read it"));
                     return Err(Box::new(error.hint("write it into a kubeconfig, and name that in `ansible_kubectl_kubeconfig`")));
                 }
                 match option("kubeconfig")? {
-                    // The option takes one file, the variable takes several.
+                    // `--kubeconfig` takes one file, while `KUBECONFIG` takes several.
                     Some(paths) if paths.contains(':') => drop(words.splice(0..0, ["env".to_owned(), format!("KUBECONFIG={paths}")])),
                     path => words.extend(path.into_iter().flat_map(|path| ["--kubeconfig".to_owned(), path])),
                 }

@@ -1,5 +1,5 @@
-//! One connection to a jump host for all hosts behind it: its sshd turns connections away when many come at once (`MaxStartups` in
-//! sshd_config(5)), while it carries any number of them within one.
+//! Shares one connection to a jump host among all hosts behind it. sshd drops connections if many
+//! arrive at once (`MaxStartups` in sshd_config(5)), but forwards any number over one connection.
 
 use super::{Ssh, quote};
 use fancy_regex::Regex;
@@ -12,23 +12,24 @@ use std::process::Stdio;
 use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::Duration;
 
-/// Options of ssh that take a value (ssh(1)).
-const VALUED: &str = "BbcDEeFIiJLlmOoPpQRSWw";
-/// How ssh is told to lead to a host and port that it fills in.
-static FORWARDS: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r#"\s-W\s*['"]?\[?%h\]?:%p['"]?"#).ok());
-/// Jump hosts to which no connection could be shared in this run, by their sockets: each host goes there by itself.
-static ALONE: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
+/// The ssh options that take a value (ssh(1)).
+const OPTIONS_WITH_VALUE: &str = "BbcDEeFIiJLlmOoPpQRSWw";
+/// Matches ssh's `-W %h:%p` forwarding option.
+static FORWARD_OPTION: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r#"\s-W\s*['"]?\[?%h\]?:%p['"]?"#).ok());
+/// The control sockets of jump hosts for which sharing failed in this run. Each host connects to
+/// these separately.
+static UNSHAREABLE_SOCKETS: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
-/// How ssh's arguments lead through a jump host.
+/// A jump host found in ssh's arguments.
 #[derive(Debug, PartialEq, Eq)]
 struct Jump {
-    /// Which arguments say so.
+    /// The arguments that specify the jump host.
     place: Range<usize>,
-    /// The program that connects to it, as a shell reads it.
+    /// The program that connects to the jump host, in shell syntax.
     program: String,
-    /// What follows, where it leads on to the target.
+    /// The program's arguments, including the forwarding to the target.
     rest: String,
-    /// The same for a login there.
+    /// The same arguments without the forwarding, for logging in to the jump host.
     alone: String,
 }
 
@@ -52,9 +53,10 @@ impl Jump {
         })?;
         let (program, rest) = line.trim().strip_prefix("exec ").unwrap_or(line.trim()).split_once(' ')?;
         let rest = format!(" {rest}");
-        let forwards = FORWARDS.as_ref()?.find(&rest).ok()??;
+        let forwards = FORWARD_OPTION.as_ref()?.find(&rest).ok()??;
         let alone = [&rest[..forwards.start()], &rest[forwards.end()..]].concat();
-        // What else ssh would fill in differs from host to host, further commands may do anything, and who shares connections already does.
+        // Do not share if the command has other `%` tokens, which differ per host, runs further
+        // commands, or already uses connection sharing.
         let own = alone.contains(['%', '|', ';', '&', '\n']) || alone.contains("Control") || alone.contains(" -S");
         let is_ssh = program.rsplit('/').next() == Some("ssh");
         (is_ssh && !own).then(|| Jump { place, program: program.to_owned(), rest, alone })
@@ -74,7 +76,7 @@ impl Jump {
     }
 }
 
-/// The options in ssh's arguments, each with its value and which arguments it is.
+/// Returns the options in ssh's arguments, each with its value and its range of arguments.
 fn options(args: &[String]) -> impl Iterator<Item = (char, &str, Range<usize>)> {
     let mut at = 0;
     std::iter::from_fn(move || {
@@ -82,9 +84,10 @@ fn options(args: &[String]) -> impl Iterator<Item = (char, &str, Range<usize>)> 
             let from = at;
             at += 1;
             let letters = word.strip_prefix('-').unwrap_or_default();
-            if let Some((index, option)) = letters.char_indices().find(|(_, letter)| VALUED.contains(*letter)) {
+            if let Some((index, option)) = letters.char_indices().find(|(_, letter)| OPTIONS_WITH_VALUE.contains(*letter)) {
                 let value = &letters[index + 1..];
-                // Further letters of the same word would be lost with it.
+                // Skip an option bundled with other flags, since replacing the argument would drop
+                // them.
                 let place = if index == 0 { from } else { usize::MAX };
                 if !value.is_empty() {
                     return Some((option, value, place..at));
@@ -98,8 +101,8 @@ fn options(args: &[String]) -> impl Iterator<Item = (char, &str, Range<usize>)> 
     .filter(|(_, _, place)| place.start != usize::MAX)
 }
 
-/// Converts a `ProxyJump` value to the equivalent `ProxyCommand` (ssh_config(5)): the last host named leads to the target. Returns `none`
-/// for `none` and for values with `%` or blanks.
+/// Converts a `ProxyJump` value to the equivalent `ProxyCommand` (ssh_config(5)), in which the last
+/// host forwards to the target. Returns `none` for `none` and for values with `%` or spaces.
 fn proxy_command(hosts: &str, client: &str, configuration: Option<&str>) -> String {
     let (before, last) = hosts.rsplit_once(',').map_or((None, hosts), |(before, last)| (Some(before), last));
     if last.eq_ignore_ascii_case("none") || hosts.contains(['%', ' ']) {
@@ -121,13 +124,13 @@ fn proxy_command(hosts: &str, client: &str, configuration: Option<&str>) -> Stri
 
 /// Returns the `proxyjump` or `proxycommand` line that `ssh -G` reports for a host, as a value for `-o`. Returns `None` if the user's
 /// configuration sets none.
-async fn configured(ssh: &Ssh, client: &str) -> Option<String> {
-    static SPEAKS: LazyLock<bool> = LazyLock::new(|| {
+async fn configured_proxy(ssh: &Ssh, client: &str) -> Option<String> {
+    static CONFIG_MAY_SET_PROXY: LazyLock<bool> = LazyLock::new(|| {
         let home = std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
         let text = std::fs::read_to_string(home.join(".ssh/config")).unwrap_or_default().to_ascii_lowercase();
         ["proxyjump", "proxycommand", "include"].iter().any(|word| text.contains(word))
     });
-    if !*SPEAKS && !ssh.args.iter().any(|word| word.starts_with("-F")) {
+    if !*CONFIG_MAY_SET_PROXY && !ssh.args.iter().any(|word| word.starts_with("-F")) {
         return None;
     }
     let mut command = tokio::process::Command::new(client);
@@ -141,31 +144,31 @@ async fn configured(ssh: &Ssh, client: &str) -> Option<String> {
     Some(line.to_owned())
 }
 
-/// The arguments with which a host is reached over a connection to its jump host that others share; `None` if there is no jump host, or
-/// no such connection can be had.
+/// Returns the ssh arguments that reach a host over a shared connection to its jump host; `None` if
+/// there is no jump host or the connection cannot be shared.
 pub(super) async fn share(ssh: &Ssh, client: &str, folder: &Path, patience: Duration) -> Option<Vec<String>> {
     let mut args = Cow::Borrowed(&ssh.args);
     if !options(&args)
         .any(|(option, value, _)| option == 'J' || option == 'o' && value.trim_start().to_ascii_lowercase().starts_with("proxy"))
     {
-        // What stands in arguments counts before what is configured.
-        args.to_mut().extend(["-o".to_owned(), configured(ssh, client).await?]);
+        // Arguments take precedence, so only consult the configuration if they set no proxy.
+        args.to_mut().extend(["-o".to_owned(), configured_proxy(ssh, client).await?]);
     }
     let jump = Jump::find(&args, client)?;
     let digest = Sha256::digest(format!("{}{}", jump.program, jump.rest));
     let name: String = digest.iter().take(10).map(|byte| format!("{byte:02x}")).collect();
     let socket = folder.join(name);
-    let alone = || ALONE.lock().unwrap_or_else(PoisonError::into_inner);
+    let alone = || UNSHAREABLE_SOCKETS.lock().unwrap_or_else(PoisonError::into_inner);
     let _lock = super::ssh::lock(socket.with_extension("lock")).await.ok()?;
     if alone().contains(&socket) {
         return None;
     }
-    if !answers(&socket).await {
+    if !is_master_alive(&socket).await {
         let _ = std::fs::remove_file(&socket);
         let mut command = tokio::process::Command::new("sh");
         command.args(["-c", &jump.opening(&socket)]).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).kill_on_drop(true);
         let opened = tokio::time::timeout(patience, command.status()).await;
-        if !matches!(opened, Ok(Ok(status)) if status.success()) || !answers(&socket).await {
+        if !matches!(opened, Ok(Ok(status)) if status.success()) || !is_master_alive(&socket).await {
             alone().insert(socket);
             return None;
         }
@@ -174,7 +177,7 @@ pub(super) async fn share(ssh: &Ssh, client: &str, folder: &Path, patience: Dura
 }
 
 /// Returns true if an ssh control master responds at `socket` within five seconds.
-async fn answers(socket: &Path) -> bool {
+async fn is_master_alive(socket: &Path) -> bool {
     let session = openssh::Session::resume_mux(socket.into(), None);
     socket.exists() && matches!(tokio::time::timeout(Duration::from_secs(5), session.check()).await, Ok(Ok(())))
 }

@@ -1,4 +1,5 @@
-//! How a host is reached: SSH through the system's `ssh`, this machine itself, a program that leads into a container, a socket, or a bus.
+//! Transports to hosts: the system's `ssh`, local processes, containers, Unix sockets and a message
+//! bus.
 
 pub mod askpass;
 pub mod bus;
@@ -10,7 +11,7 @@ mod shell_words;
 mod ssh;
 mod ssh_errors;
 
-// The earlier name of this module, for programs that use it.
+// The former name of this module, kept for compatibility.
 pub use self::container as inside;
 
 pub(crate) use channel::{Channel, Ending, TAIL, Tail};
@@ -26,17 +27,18 @@ use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// What is known of the way to a host, from its variables, keywords and options.
+/// A host's connection settings, from its variables, keywords and options.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Connection {
-    /// Name in the inventory.
+    /// The host's inventory name.
     pub host: String,
-    /// How.
+    /// The connection type and its options.
     pub kind: ConnectionKind,
 }
 
 impl Connection {
-    /// Returns a copy that gets an ssh master of its own instead of the usual shared one. Other kinds of connection are unchanged.
+    /// Returns a copy that gets its own ssh master instead of the shared one. Other kinds of
+    /// connection are unchanged.
     #[must_use]
     pub fn anew(&self) -> Connection {
         self.further(1)
@@ -46,7 +48,8 @@ impl Connection {
     pub(crate) fn further(&self, number: usize) -> Connection {
         let mut further = self.clone();
         if let Some(ssh) = further.kind.ssh_mut() {
-            // Masters are told apart by their arguments. This one changes next to nothing.
+            // Masters are identified by their arguments, and this option has almost no other
+            // effect.
             ssh.args.extend(["-o".to_owned(), format!("ConnectionAttempts={number}")]);
         }
         further
@@ -56,22 +59,22 @@ impl Connection {
 /// The kinds of connection.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum ConnectionKind {
-    /// Processes on this machine.
+    /// Local processes.
     Local,
     /// The system's `ssh`.
     Ssh(Ssh),
-    /// Another program that takes the options of `ssh`: `ansible_ssh_executable`.
+    /// Another program that accepts ssh's options, from `ansible_ssh_executable`.
     SshClient(String, Ssh),
-    /// A container, a pod or a file tree.
+    /// A container, pod or chroot.
     Inside(ContainerConnection),
-    /// An agent that answers at a socket.
+    /// An agent that listens on a Unix socket.
     Socket(Listening),
-    /// A host that has connected to the bus by itself.
+    /// A host that connects to the bus itself.
     Bus(Outward),
 }
 
 impl ConnectionKind {
-    /// The options of a connection over SSH.
+    /// Returns the SSH options, or `None` if the connection is not over SSH.
     pub fn ssh(&self) -> Option<&Ssh> {
         match self {
             ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => Some(ssh),
@@ -79,7 +82,7 @@ impl ConnectionKind {
         }
     }
 
-    /// Returns the SSH options for changing, or `None` if the connection is not over SSH.
+    /// Returns the SSH options mutably, or `None` if the connection is not over SSH.
     pub fn ssh_mut(&mut self) -> Option<&mut Ssh> {
         match self {
             ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => Some(ssh),
@@ -87,7 +90,7 @@ impl ConnectionKind {
         }
     }
 
-    /// The program that connects over SSH.
+    /// Returns the SSH client program.
     pub(crate) fn ssh_program(&self) -> &str {
         if let ConnectionKind::SshClient(program, _) = self { program } else { "ssh" }
     }
@@ -96,18 +99,18 @@ impl ConnectionKind {
 /// A host on which `engine agent --bus` runs.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Outward {
-    /// Its name on the bus: `ansible_host`, else that of the inventory.
+    /// The host's name on the bus: `ansible_host`, else the inventory name.
     pub name: String,
-    /// `ansible_user`, as whom it runs: `root` unless set.
+    /// The user that the agent runs as: `ansible_user`, by default `root`.
     pub user: String,
 }
 
-/// A Unix socket at which `engine agent` answers, as systemd starts it for each connection (`Accept=yes`).
+/// A Unix socket on which systemd starts `engine agent` for each connection (`Accept=yes`).
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Listening {
     /// `ansible_host`.
     pub path: PathBuf,
-    /// `ansible_user`, as whom it runs: `root` unless set.
+    /// The user that the agent runs as: `ansible_user`, by default `root`.
     pub user: String,
 }
 
@@ -126,13 +129,14 @@ pub struct Ssh {
     pub password: Option<String>,
     /// `ansible_ssh_common_args` and `ansible_ssh_extra_args`, split as a shell would.
     pub args: Vec<String>,
-    /// `ansible_ssh_host_key_checking` / `host_key_checking`; false accepts any key.
+    /// `ansible_ssh_host_key_checking` / `host_key_checking`. False accepts any host key, which is
+    /// insecure.
     pub host_key_checking: bool,
-    /// Time to connect.
+    /// The connection timeout.
     pub timeout: Duration,
 }
 
-/// Another user on the host: `become`.
+/// Privilege escalation settings (`become`).
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Become {
     /// `sudo`, `su` or `doas`.
@@ -147,10 +151,12 @@ pub struct Become {
     pub password: Option<String>,
 }
 
-/// A check that a name cannot be mistaken for an option of ssh, nor for shell syntax where ssh hands it to a proxy command.
+/// Checks that a name cannot be mistaken for an ssh option, or for shell syntax if ssh passes it to
+/// a proxy command.
 ///
 /// # Errors
-/// Kind `Input` if the name is empty, starts with `-` or holds white space, control characters or shell syntax.
+/// Kind `Input` if the name is empty, starts with `-`, or contains whitespace, control characters
+/// or shell syntax.
 pub fn refuse_option_like(name: &str) -> Result<()> {
     let odd = |c: char| c.is_whitespace() || c.is_control() || "'\"`$\\;&|<>(){}".contains(c);
     let why = if name.is_empty() {
@@ -165,11 +171,12 @@ pub fn refuse_option_like(name: &str) -> Result<()> {
     Err(Box::new(Diagnostic::input(format!("`{}` cannot be the name of a host or user: {why}", name.escape_debug()))))
 }
 
-/// A check that the name of a user can be given to ssh and to programs like sudo. Whatever else a host calls its users is its own business:
-/// `CORP\web`, `web@corp.example.org`, `Jane Doe`.
+/// Checks that a user name is safe to pass to ssh and to programs like sudo. Unusual names such as
+/// `CORP\web`, `web@corp.example.org` and `Jane Doe` are allowed.
 ///
 /// # Errors
-/// Kind `Input` if the name is empty, starts with `-`, or holds what ssh itself refuses in names that it hands to a shell.
+/// Kind `Input` if the name is empty, starts with `-`, or contains characters that ssh itself
+/// rejects in names that it passes to a shell.
 pub fn refuse_user(name: &str) -> Result<()> {
     let odd = |c: char| c.is_control() || "'\"`;&<>|(){}".contains(c);
     let why = if name.is_empty() {
@@ -186,23 +193,23 @@ pub fn refuse_user(name: &str) -> Result<()> {
     Err(Box::new(Diagnostic::input(format!("`{}` cannot be the name of a user: {why}", name.escape_debug()))))
 }
 
-/// An open way to a host, over which command lines are started.
+/// An open connection that can start commands on a host.
 #[derive(Debug, Clone)]
 pub(crate) enum Transport {
-    /// Processes of this machine.
+    /// Local processes.
     Local,
     /// A running ssh master.
     Ssh(Master),
-    /// The words that lead into a container.
+    /// The command prefix that enters a container.
     Inside(Vec<String>),
-    /// Where an agent answers.
+    /// The socket on which an agent listens.
     Socket(PathBuf),
     /// A worker that holds the connection.
     Bus(bus::Route),
 }
 
 impl Transport {
-    /// Opens the way, or finds it open from an earlier run.
+    /// Opens the connection, or reuses one from an earlier run.
     pub(crate) async fn open(connection: &Connection, program: &Path) -> Result<Transport> {
         match &connection.kind {
             ConnectionKind::Local => Ok(Transport::Local),
@@ -237,7 +244,7 @@ impl Transport {
         }
     }
 
-    /// Returns true if command lines can still be started.
+    /// Returns true if commands can still be started.
     pub(crate) async fn alive(&self) -> bool {
         match self {
             Transport::Local | Transport::Inside(_) | Transport::Socket(_) => true,
@@ -256,7 +263,7 @@ impl Transport {
         }
     }
 
-    /// Ends the connection itself.
+    /// Closes the underlying connection.
     pub(crate) async fn shut(&self) {
         match self {
             Transport::Ssh(master) => master.shut().await,
@@ -266,7 +273,7 @@ impl Transport {
     }
 }
 
-/// A program of this machine that does not start.
+/// Returns the error for a local program that fails to start.
 pub(crate) fn cannot_start(program: &str, error: &std::io::Error) -> Box<Diagnostic> {
     Box::new(Diagnostic::new(Kind::System, format!("cannot start `{program}`")).note(error.to_string()))
 }

@@ -1,8 +1,8 @@
-//! Words of a shell line: quoting one, and splitting a line into words.
+//! Shell quoting and word splitting.
 
 use crate::error::{Diagnostic, Result};
 
-/// One word that every shell reads back as it was: bare if it is plain, else in single quotes.
+/// Quotes a word for any shell, using single quotes unless it has only safe characters.
 pub fn quote(word: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "_-./:=@%+,".contains(c);
     if !word.is_empty() && word.chars().all(plain) {
@@ -11,10 +11,11 @@ pub fn quote(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
-/// Splits a line as a POSIX shell would: white space between words, quotes, backslashes; nothing is expanded.
+/// Splits a line into words as a POSIX shell would, honouring quotes and backslashes. Nothing is
+/// expanded.
 ///
 /// # Errors
-/// Kind `Input` for a quote that is not closed or a backslash at the end.
+/// Kind `Input` for an unclosed quote or a trailing backslash.
 pub fn split_args(line: &str) -> Result<Vec<String>> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;
@@ -32,7 +33,7 @@ pub fn split_args(line: &str) -> Result<Vec<String>> {
                     }
                 }
             }
-            '"' => double_quoted(&mut chars, word.get_or_insert_default()).ok_or_else(|| unfinished("a quote is not closed"))?,
+            '"' => read_double_quoted(&mut chars, word.get_or_insert_default()).ok_or_else(|| unfinished("a quote is not closed"))?,
             '\\' => word.get_or_insert_default().push(chars.next().ok_or_else(|| unfinished("a backslash stands at the end"))?),
             c => word.get_or_insert_default().push(c),
         }
@@ -41,8 +42,9 @@ pub fn split_args(line: &str) -> Result<Vec<String>> {
     Ok(words)
 }
 
-/// Reads up to the closing double quote; inside, a backslash escapes only what a shell would look at.
-fn double_quoted(chars: &mut std::str::Chars, word: &mut String) -> Option<()> {
+/// Reads up to the closing double quote. A backslash only escapes characters that are special to
+/// the shell there.
+fn read_double_quoted(chars: &mut std::str::Chars, word: &mut String) -> Option<()> {
     loop {
         match chars.next()? {
             '"' => return Some(()),

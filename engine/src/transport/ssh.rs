@@ -1,4 +1,5 @@
-//! SSH masters: one for each host, started by the system's `ssh` and kept a minute for the next run.
+//! SSH control masters: one per host, started with the system's `ssh` and kept for a minute for the
+//! next run.
 
 use super::askpass::Desk;
 use super::channel::{Channel, Ending};
@@ -16,18 +17,19 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::sync::Semaphore;
 
-/// How long a master outlives its last user.
-const PERSIST: &str = "60s";
-/// What authentication may take on top of the time to connect.
-const LOGIN: Duration = Duration::from_secs(60);
-/// How many milliseconds to wait before connecting again to a host, or a jump host, that is overrun.
-const PAUSES: [u64; 8] = [200, 700, 1500, 2500, 4000, 6000, 8000, 10_000];
-/// How many connect again at a time: those that were turned away came at once.
-static PATIENT: Semaphore = Semaphore::const_new(4);
-/// What ssh says where a connection ends before its login began.
-const UNHEARD: [&str; 3] = ["_exchange_identification", "Connection closed by UNKNOWN", "during banner exchange"];
-/// Longest folder for control sockets: a socket's path ends at 107 bytes, and ssh adds 17 while it makes it.
-const FOLDER_LIMIT: usize = 64;
+/// How long a master stays open after its last session.
+const CONTROL_PERSIST: &str = "60s";
+/// The time allowed for authentication, on top of the connection timeout.
+const AUTHENTICATION_TIMEOUT: Duration = Duration::from_secs(60);
+/// The delays in milliseconds between attempts to connect to an overloaded host or jump host.
+const RETRY_DELAYS_MS: [u64; 8] = [200, 700, 1500, 2500, 4000, 6000, 8000, 10_000];
+/// Limits concurrent retries, since the connections were dropped for arriving at once.
+static RETRY_PERMITS: Semaphore = Semaphore::const_new(4);
+/// ssh's error messages for a connection that closed before authentication began.
+const DROPPED_BEFORE_LOGIN: [&str; 3] = ["_exchange_identification", "Connection closed by UNKNOWN", "during banner exchange"];
+/// The maximum length of the control socket directory: a socket path is limited to 107 bytes, and
+/// ssh appends 17 while creating it.
+const MAX_SOCKET_DIR_LEN: usize = 64;
 
 /// A running ssh master.
 #[derive(Debug, Clone)]
@@ -35,16 +37,16 @@ pub(crate) struct Master {
     session: Arc<openssh::Session>,
     socket: PathBuf,
     ssh: Arc<Ssh>,
-    /// The program that connects.
+    /// The SSH client program.
     client: Arc<str>,
-    /// True if it stood before it was asked for.
+    /// True if the master was already running.
     pub(crate) reused: bool,
-    /// Whether the host has answered over it since.
+    /// Whether a session has been opened over it since.
     proven: Arc<AtomicBool>,
 }
 
 impl Master {
-    /// Finds the master of an earlier run, or starts one.
+    /// Reuses the master of an earlier run, or starts one.
     pub(crate) async fn open(host: &str, ssh: &Ssh, client: &str, program: &Path) -> Result<Master> {
         refuse_option_like(&ssh.address)?;
         if let Some(user) = &ssh.user {
@@ -70,21 +72,21 @@ impl Master {
         Ok(master)
     }
 
-    /// Returns true if the master answers on its socket.
+    /// Returns true if the master responds on its socket.
     pub(crate) async fn alive(&self) -> bool {
         self.socket.exists() && matches!(tokio::time::timeout(Duration::from_secs(5), self.session.check()).await, Ok(Ok(())))
     }
 
-    /// Connects, and tries again while the host or its jump host turns connections away unheard: sshd does so when many come at once
-    /// (`MaxStartups`).
+    /// Connects, retrying while the host or its jump host drops connections before authentication.
+    /// sshd does this if many arrive at once (`MaxStartups`).
     async fn dial_patiently(&self, host: &str, program: &Path) -> Result<()> {
         let mut turn = None;
-        for pause in PAUSES {
+        for pause in RETRY_DELAYS_MS {
             match self.dial(host, program).await {
-                Err(error) if error.notes.iter().any(|line| UNHEARD.iter().any(|words| line.contains(words))) => {
+                Err(error) if error.notes.iter().any(|line| DROPPED_BEFORE_LOGIN.iter().any(|words| line.contains(words))) => {
                     drop(turn.take());
                     tokio::time::sleep(Duration::from_millis(pause)).await;
-                    turn = PATIENT.acquire().await.ok();
+                    turn = RETRY_PERMITS.acquire().await.ok();
                 }
                 other => return other,
             }
@@ -95,12 +97,13 @@ impl Master {
     /// Runs ssh until it has logged in and gone to the background.
     async fn dial(&self, host: &str, program: &Path) -> Result<()> {
         let system = |e: std::io::Error| Box::new(Diagnostic::new(Kind::System, "cannot start ssh").note(e.to_string()));
-        // A file and no pipe: the master keeps standard error open for as long as it lives.
+        // Use a file rather than a pipe, because the master keeps stderr open for its whole
+        // lifetime.
         let mut said = tempfile::tempfile().map_err(system)?;
         let mut command = tokio::process::Command::new(&*self.client);
         let ciphers = ciphers::preferred(&self.ssh.args).await;
         let folder = self.socket.parent().unwrap_or(Path::new("/"));
-        let shared = jump::share(&self.ssh, &self.client, folder, self.ssh.timeout + LOGIN).await;
+        let shared = jump::share(&self.ssh, &self.client, folder, self.ssh.timeout + AUTHENTICATION_TIMEOUT).await;
         let ssh = Ssh { args: shared.unwrap_or_else(|| self.ssh.args.clone()), ..(*self.ssh).clone() };
         command.args(arguments(&ssh, &self.socket, ciphers)).stdin(Stdio::null()).stdout(Stdio::null()).kill_on_drop(true);
         command.stderr(Stdio::from(said.try_clone().map_err(system)?));
@@ -117,7 +120,7 @@ impl Master {
                 error
             }
         })?;
-        let ended = tokio::time::timeout(self.ssh.timeout + LOGIN, child.wait()).await;
+        let ended = tokio::time::timeout(self.ssh.timeout + AUTHENTICATION_TIMEOUT, child.wait()).await;
         let success = matches!(&ended, Ok(Ok(status)) if status.success());
         let mut text = read_stderr(&mut said);
         if success && text.trim().is_empty() {
@@ -126,24 +129,24 @@ impl Master {
         match ended {
             _ if success && self.alive().await => Ok(()),
             Err(_) => {
-                let waited = (self.ssh.timeout + LOGIN).as_secs();
+                let waited = (self.ssh.timeout + AUTHENTICATION_TIMEOUT).as_secs();
                 Err(Box::new(ssh_errors::unreachable(host, &self.ssh, &format!("{text}\nlogging in timed out after {waited} seconds"))))
             }
             _ => Err(Box::new(ssh_errors::unreachable(host, &self.ssh, &text))),
         }
     }
 
-    /// Returns true if the options or the configuration of ssh ask for the agent of this session to be forwarded.
+    /// Returns true if ssh's options or configuration request forwarding of the user's ssh-agent.
     fn forwards_agent(&self) -> bool {
         if std::env::var_os("SSH_AUTH_SOCK").is_none() {
             return false;
         }
         let asks = |text: &str| text.to_ascii_lowercase().contains("forwardagent");
         self.ssh.args.iter().any(|word| word == "-A" || asks(word))
-            || *CONFIGURED_AGENT.get_or_init(|| configurations().any(|text| asks(&text)))
+            || *CONFIG_FORWARDS_AGENT.get_or_init(|| read_config_files().any(|text| asks(&text)))
     }
 
-    /// Starts a line over the connection by ssh itself, which forwards the agent to it, if that is wanted.
+    /// Starts a command through the ssh program itself, so that it can forward the ssh-agent.
     fn start_with_agent(&self, line: &str) -> Result<Channel> {
         let socket = self.socket.to_string_lossy();
         let own: Vec<OsString> = self.ssh.args.iter().map(OsString::from).collect();
@@ -154,16 +157,17 @@ impl Master {
         Channel::local(Path::new(&*self.client), Path::new(&*self.client), &args).map_err(|e| cannot_start(&self.client, &e))
     }
 
-    /// Starts a line under the login shell of the host.
+    /// Starts a command in the host's login shell.
     pub(crate) async fn start(&self, host: &str, line: &str) -> Result<Channel> {
         if self.forwards_agent() {
             return self.start_with_agent(line);
         }
         let mut command = self.session.clone().arc_raw_command(line);
         command.stdin(openssh::Stdio::piped()).stdout(openssh::Stdio::piped()).stderr(openssh::Stdio::piped());
-        // The host of a kept connection may have gone down since: then a new one tells.
+        // The host behind a reused master may have gone down, so time out sooner and let a new
+        // connection find out.
         let doubtful = self.reused && !self.proven.load(Ordering::Relaxed);
-        let patience = if doubtful { self.ssh.timeout } else { self.ssh.timeout + LOGIN };
+        let patience = if doubtful { self.ssh.timeout } else { self.ssh.timeout + AUTHENTICATION_TIMEOUT };
         let mut child = match tokio::time::timeout(patience, command.spawn()).await {
             Ok(Ok(child)) => child,
             Ok(Err(e)) => return Err(Box::new(self.no_channel(host, &e).await)),
@@ -184,13 +188,13 @@ impl Master {
         })
     }
 
-    /// Returns a future of the remote command's exit code. ssh does not name signals, so a missing code becomes 137 (killed) while the
-    /// master is alive, else 255.
+    /// Returns a future of the remote command's exit code. ssh does not report signals, so a
+    /// missing code becomes 137 (killed) while the master is alive, else 255.
     fn ending(self, child: openssh::Child<Arc<openssh::Session>>) -> Ending {
         Box::pin(async move {
             let code = match child.wait().await {
                 Ok(status) => status.code(),
-                // The crate turns the code 127 into this error.
+                // The `openssh` crate turns exit code 127 into this error.
                 Err(openssh::Error::Remote(e)) if e.kind() == std::io::ErrorKind::NotFound => Some(127),
                 Err(_) => None,
             };
@@ -202,7 +206,7 @@ impl Master {
         })
     }
 
-    /// Why the master opened no channel.
+    /// Returns the error that explains why the master could not open a channel.
     async fn no_channel(&self, host: &str, error: &openssh::Error) -> Diagnostic {
         let mut told = if self.alive().await {
             Diagnostic::new(Kind::Unreachable, format!("{host} {NO_CHANNEL}"))
@@ -218,8 +222,8 @@ impl Master {
         told
     }
 
-    /// Waits until the host says nothing for as long as connecting to it may take. One that only is slow opens another channel, or refuses
-    /// to, which is an answer too.
+    /// Waits until the host is unresponsive for as long as the connection timeout. A host that is
+    /// merely slow still opens or rejects a probe channel, and either counts as a response.
     pub(crate) async fn silence(&self) {
         loop {
             tokio::time::sleep(self.ssh.timeout).await;
@@ -231,12 +235,13 @@ impl Master {
         }
     }
 
-    /// Makes the master take no new sessions (`ssh -O stop`) while the running ones go on. The next user gets a new master.
+    /// Stops the master from accepting new sessions (`ssh -O stop`) while running sessions
+    /// continue. The next caller gets a new master.
     async fn retire(&self) {
         self.send_control("stop").await;
     }
 
-    /// Ends the master.
+    /// Stops the master.
     pub(crate) async fn shut(&self) {
         self.send_control("exit").await;
     }
@@ -253,11 +258,11 @@ impl Master {
     }
 }
 
-/// Whether a configuration of ssh speaks of forwarding agents.
-static CONFIGURED_AGENT: OnceLock<bool> = OnceLock::new();
+/// Whether any ssh configuration file mentions `ForwardAgent`.
+static CONFIG_FORWARDS_AGENT: OnceLock<bool> = OnceLock::new();
 
-/// The texts of ssh's usual configurations.
-fn configurations() -> impl Iterator<Item = String> {
+/// Returns the contents of ssh's default configuration files, without comments.
+fn read_config_files() -> impl Iterator<Item = String> {
     let own = std::env::var_os("HOME").map(|home| Path::new(&home).join(".ssh/config"));
     own.into_iter()
         .chain([PathBuf::from("/etc/ssh/ssh_config")])
@@ -265,7 +270,8 @@ fn configurations() -> impl Iterator<Item = String> {
         .map(|text| text.lines().filter(|line| !line.trim_start().starts_with('#')).collect::<Vec<_>>().join("\n"))
 }
 
-/// What a host says that opens no further channel over a connection (`MaxSessions`).
+/// The suffix of the error summary if a host allows no more channels on a connection
+/// (`MaxSessions`).
 pub(crate) const NO_CHANNEL: &str = "opens no further channel";
 
 /// Returns the error that the connection to `host` was lost.
@@ -280,13 +286,13 @@ fn read_stderr(file: &mut File) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// The arguments of ssh. Its first value for an option counts, so what must hold stands first, then what variables say,
-/// then the user's own arguments, then preferences.
+/// Returns ssh's arguments. ssh uses the first value of each option, so required options come
+/// first, then those from variables, the user's own arguments, and finally preferences.
 fn arguments(ssh: &Ssh, socket: &Path, ciphers: Option<&str>) -> Vec<OsString> {
     let mut args: Vec<OsString> = ["-M", "-N", "-f", "-S"].map(OsString::from).to_vec();
     args.push(socket.into());
     let mut option = |value: String| args.extend(["-o".into(), value.into()]);
-    option(format!("ControlPersist={PERSIST}"));
+    option(format!("ControlPersist={CONTROL_PERSIST}"));
     option("RemoteCommand=none".into());
     if ssh.password.is_some() {
         option("BatchMode=no".into());
@@ -316,24 +322,24 @@ fn arguments(ssh: &Ssh, socket: &Path, ciphers: Option<&str>) -> Vec<OsString> {
     args
 }
 
-/// Returns the ssh command, without the address, by which another program such as rsync reaches a host. With `shared` it uses the host's
-/// control master.
+/// Returns the ssh command, without the address, that another program such as rsync uses to reach a
+/// host. With `shared`, it uses the host's control master.
 pub(crate) fn remote_shell(host: &str, ssh: &Ssh, client: &str, shared: bool) -> Result<String> {
     refuse_option_like(&ssh.address)?;
     let mut words = vec![client.to_owned()];
     let socket = if shared { folder()?.join(name(host, ssh, client)).display().to_string() } else { "none".into() };
     words.extend(["-S".to_string(), socket]);
-    // All but what makes a master of it, and the address, which the program itself adds.
+    // Drop the options that start a master, and the address, which the calling program adds.
     let all = arguments(ssh, Path::new(""), None).into_iter().map(|word| word.to_string_lossy().into_owned());
     let mut rest = all.skip(5).collect::<Vec<_>>();
     rest.truncate(rest.len().saturating_sub(2));
-    // Its first two words keep a master for a while.
+    // Skip `-o ControlPersist=…`.
     words.extend(rest.into_iter().skip(2));
-    Ok(words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" "))
+    Ok(words.iter().map(|word| quote_for_rsync(word)).collect::<Vec<_>>().join(" "))
 }
 
 /// Quotes a word for rsync's remote shell option, which rsync splits at spaces outside quotes.
-fn quoted(word: &str) -> String {
+fn quote_for_rsync(word: &str) -> String {
     match (word.contains([' ', '"', '\'']), word.contains('"')) {
         (false, _) => word.to_string(),
         (true, false) => format!("\"{word}\""),
@@ -341,15 +347,15 @@ fn quoted(word: &str) -> String {
     }
 }
 
-/// Name of the control socket: the same for the same host and options, told apart from every other. Whether there is a password
-/// counts, the password itself does not: a name may be seen.
+/// Returns the control socket's name, which is unique to the host and its options. It depends on
+/// whether there is a password but not on the password itself, since the name is visible to others.
 fn name(host: &str, ssh: &Ssh, client: &str) -> String {
     let all = (host, client, &ssh.address, ssh.port, &ssh.user, &ssh.key_file, ssh.password.is_some(), &ssh.args, ssh.host_key_checking);
     let digest = Sha256::digest(format!("{all:?}"));
     digest.iter().take(10).map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// The private folder for control sockets.
+/// Returns the private directory for control sockets.
 fn folder() -> Result<PathBuf> {
     let own = rustix::process::getuid().as_raw();
     let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
@@ -359,8 +365,8 @@ fn folder() -> Result<PathBuf> {
         Some(PathBuf::from(format!("/tmp/engine-{own}"))),
     ];
     let mut error = Diagnostic::new(Kind::System, "no private folder for ssh's control sockets");
-    for candidate in candidates.into_iter().flatten().filter(|dir| dir.as_os_str().len() <= FOLDER_LIMIT) {
-        match private(&candidate, own) {
+    for candidate in candidates.into_iter().flatten().filter(|dir| dir.as_os_str().len() <= MAX_SOCKET_DIR_LEN) {
+        match ensure_private_dir(&candidate, own) {
             Ok(()) => return Ok(candidate),
             Err(why) => error = error.note(format!("{}: {why}", candidate.display())),
         }
@@ -368,8 +374,8 @@ fn folder() -> Result<PathBuf> {
     Err(Box::new(error.hint("make one of them a folder of yours with mode 0700")))
 }
 
-/// Makes a folder that only its owner can look into, or checks that it is one.
-fn private(folder: &Path, own: u32) -> Result<(), String> {
+/// Creates a directory that only its owner can access, or verifies and restricts an existing one.
+fn ensure_private_dir(folder: &Path, own: u32) -> Result<(), String> {
     std::fs::DirBuilder::new().recursive(true).mode(0o700).create(folder).map_err(|e| e.to_string())?;
     let found = std::fs::symlink_metadata(folder).map_err(|e| e.to_string())?;
     if !found.is_dir() || found.uid() != own {
@@ -381,8 +387,8 @@ fn private(folder: &Path, own: u32) -> Result<(), String> {
     Ok(())
 }
 
-/// Takes an exclusive lock on `path`, held until the file is dropped. It keeps other processes from starting the same master: a second `ssh
-/// -M` on one socket would stay behind without it.
+/// Takes an exclusive lock on `path`, held until the file is dropped. This stops other processes
+/// from starting the same master: a second `ssh -M` on one socket would linger without a socket.
 pub(super) async fn lock(path: PathBuf) -> Result<File> {
     let locked = tokio::task::spawn_blocking(move || {
         let file = File::options().create(true).append(true).open(&path)?;
@@ -460,13 +466,13 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let own = rustix::process::getuid().as_raw();
         let folder = dir.path().join("a/b");
-        private(&folder, own).unwrap();
+        ensure_private_dir(&folder, own).unwrap();
         std::fs::set_permissions(&folder, std::fs::Permissions::from_mode(0o755)).unwrap();
-        private(&folder, own).unwrap();
+        ensure_private_dir(&folder, own).unwrap();
         assert_eq!(std::fs::metadata(&folder).unwrap().mode() & 0o777, 0o700);
         let link = dir.path().join("link");
         std::os::unix::fs::symlink(&folder, &link).unwrap();
-        assert!(private(&link, own).is_err());
-        assert!(private(&folder, own + 1).is_err());
+        assert!(ensure_private_dir(&link, own).is_err());
+        assert!(ensure_private_dir(&folder, own + 1).is_err());
     }
 }

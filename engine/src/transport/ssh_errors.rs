@@ -1,4 +1,4 @@
-//! What ssh says when a host cannot be reached, told with the cause first and what to do.
+//! Translates ssh's connection errors into diagnostics with a cause and hints.
 
 use super::Ssh;
 use super::channel::last_lines;
@@ -7,10 +7,11 @@ use crate::error::{Diagnostic, Kind};
 use modules::host::accounts::parse_passwd;
 use std::os::unix::fs::MetadataExt;
 
-/// Stands in the summary of the error that a host lets a user not in.
+/// Appears in the error summary if a host rejects a login.
 pub(crate) const REFUSED: &str = " refused the login";
 
-/// What ssh says, what that means, and what helps; `HOST`, `NAME` and `ADDRESS` (with the port) stand for the host's. First match wins.
+/// Each entry is an ssh error message, its summary and hints. `HOST`, `NAME` and `ADDRESS` (with
+/// the port) are placeholders. The first match wins.
 const CAUSES: &[(&str, &str, &[&str])] = &[
     (
         "REMOTE HOST IDENTIFICATION HAS CHANGED",
@@ -53,7 +54,7 @@ const CAUSES: &[(&str, &str, &[&str])] = &[
     ("Bad configuration option", "ssh does not know an option given for HOST", &["look at `ansible_ssh_common_args` and ~/.ssh/config"]),
     ("command-line", "ssh does not understand an option given for HOST", &["look at `ansible_ssh_common_args`"]),
     (
-        // What sshd says to addresses that it penalises (sshd_config(5), PerSourcePenalties).
+        // sshd's message to penalised addresses (sshd_config(5), `PerSourcePenalties`).
         "Not allowed at this time",
         "HOST turns this machine away for a while, as logins from here have failed",
         &["wait a minute before the next try", "PerSourcePenaltyExemptList in its sshd_config can name this machine's address"],
@@ -76,7 +77,7 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, said: &str) -> Diagnostic {
     let found = CAUSES.iter().find(|(words, ..)| said.contains(words));
     let mut error = match found {
         Some((_, summary, _)) => {
-            // A host whose name is its address is named once.
+            // Omit the address if it equals the host's name.
             let summary = if address == host { summary.replace(" at ADDRESS", "") } else { (*summary).to_owned() };
             Diagnostic::new(Kind::Unreachable, fill(&summary, &[("HOST", host), ("ADDRESS", &address), ("NAME", &ssh.address)]))
         }
@@ -100,7 +101,7 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, said: &str) -> Diagnostic {
         error = error.hint(hint);
     }
     if found.is_some_and(|(words, ..)| matches!(*words, "Permission denied" | "not accessible: No such file"))
-        && let Some((why, hint)) = key_trouble(said).or_else(|| silent_trouble(ssh))
+        && let Some((why, hint)) = reported_key_problem(said).or_else(|| unreported_key_problem(ssh))
     {
         error.summary = format!("{host}{REFUSED}, as {why}");
         error.hints = vec![hint];
@@ -117,13 +118,14 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, said: &str) -> Diagnostic {
     error
 }
 
-/// Replaces each placeholder in `text` by its value. The values stay as they are: a host may be called `NAMESERVER`.
+/// Replaces each placeholder in `text` with its value. Values are not rescanned, since a host may
+/// be named `NAMESERVER`.
 fn fill(text: &str, values: &[(&str, &str)]) -> String {
     let Some(((placeholder, value), others)) = values.split_first() else { return text.to_owned() };
     text.split(placeholder).map(|part| fill(part, others)).collect::<Vec<_>>().join(value)
 }
 
-/// The file in which ssh looks for the keys of hosts, as a shell would need it.
+/// Returns the path of ssh's known hosts file, quoted for a shell.
 fn known_hosts(ssh: &Ssh) -> String {
     let option = |text: &str| {
         let (name, value) = text.trim().split_once(['=', ' '])?;
@@ -134,13 +136,13 @@ fn known_hosts(ssh: &Ssh) -> String {
         Some(rest) => option(rest),
         None => None,
     });
-    // The first one counts, as in ssh_config(5).
+    // The first value wins, as in ssh_config(5).
     let named = given.into_iter().next().filter(|file| !file.is_empty());
     named.map_or_else(usual_known_hosts, |file| if file.starts_with("~/") { file } else { quote(&file) })
 }
 
-/// Returns the path of the default `known_hosts` for a shell. ssh looks for it in the home folder of the user's account, wherever `HOME`
-/// leads.
+/// Returns the path of the default `known_hosts`, quoted for a shell. ssh uses the account's home
+/// directory, regardless of `HOME`.
 fn usual_known_hosts() -> String {
     let own = rustix::process::getuid().as_raw();
     let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
@@ -149,8 +151,9 @@ fn usual_known_hosts() -> String {
     elsewhere.map_or_else(|| "~/.ssh/known_hosts".to_owned(), |user| quote(&format!("{}/.ssh/known_hosts", user.home)))
 }
 
-/// Why ssh could not use a private key, and what helps: it says so on its way to the login that is refused.
-fn key_trouble(said: &str) -> Option<(String, String)> {
+/// Returns why ssh could not use a private key, and a hint, from the warnings that it prints before
+/// the login is rejected.
+fn reported_key_problem(said: &str) -> Option<(String, String)> {
     let open = said.lines().find_map(|line| line.trim().strip_prefix("Permissions ")?.strip_suffix(" are too open.")?.split_once(" for "));
     if let Some((_, file)) = open {
         let file = file.trim_matches('\'');
@@ -177,9 +180,10 @@ fn key_trouble(said: &str) -> Option<(String, String)> {
     })
 }
 
-/// Inspects the private key for problems that ssh does not report (loose permissions, a passphrase without an agent), and returns the cause
-/// and a hint. With the public half beside it ssh may never read the key, and it cannot ask for a passphrase.
-fn silent_trouble(ssh: &Ssh) -> Option<(String, String)> {
+/// Inspects the private key for problems that ssh does not report (loose permissions, a passphrase
+/// without an agent), and returns the cause and a hint. If the public key is next to it, ssh may
+/// never read the private key, and it cannot prompt for a passphrase.
+fn unreported_key_problem(ssh: &Ssh) -> Option<(String, String)> {
     let file = ssh.key_file.as_ref()?;
     let path = match file.strip_prefix("~/") {
         Some(rest) => std::path::Path::new(&std::env::var_os("HOME")?).join(rest),
@@ -189,7 +193,7 @@ fn silent_trouble(ssh: &Ssh) -> Option<(String, String)> {
     if is.mode() & 0o077 != 0 && is.uid() == rustix::process::geteuid().as_raw() {
         return Some((format!("ssh ignores the private key {file}: others may read it"), format!("`chmod 600 {}`", quote(file))));
     }
-    // An agent may have it without.
+    // An ssh-agent may hold the decrypted key.
     let asks = std::env::var_os("SSH_AUTH_SOCK").is_none() && is_encrypted(&std::fs::read_to_string(path).ok()?);
     asks.then(|| {
         let why = format!("the private key {file} is protected by a passphrase, which nobody can type here");
@@ -197,7 +201,8 @@ fn silent_trouble(ssh: &Ssh) -> Option<(String, String)> {
     })
 }
 
-/// Returns true if a private key is encrypted: older formats say so, that of OpenSSH names a cipher after its magic word (PROTOCOL.key).
+/// Returns true if a private key is encrypted. Older formats state this; the OpenSSH format names a
+/// cipher after its magic string (PROTOCOL.key).
 fn is_encrypted(key: &str) -> bool {
     let plain = "b3BlbnNzaC1rZXktdjEAAAAABG5vbmU";
     let own = key.lines().skip_while(|line| *line != "-----BEGIN OPENSSH PRIVATE KEY-----").nth(1);

@@ -1,4 +1,4 @@
-//! Amazon's services, and those that speak as they do.
+//! A client for AWS and AWS-compatible services.
 
 pub mod credentials;
 mod endpoint;
@@ -23,24 +23,24 @@ use crate::{Environment, Failure, Result, patience};
 use host::clients::http::{Request, Response};
 use std::time::Duration;
 
-/// One service in one region, and who asks.
+/// An authenticated client for one service in one region.
 #[derive(Clone)]
 pub struct Client<'a> {
     /// The service's name in endpoints and signatures, such as `ec2`.
     pub service: &'static str,
     /// The region's name, such as `eu-central-1`.
     pub region: String,
-    /// Where to ask.
+    /// The service's base URL.
     pub endpoint: String,
-    /// Who asks.
+    /// The credentials that sign requests.
     pub credentials: Credentials,
-    /// The process around.
+    /// The process environment.
     pub around: &'a Environment,
 }
 
-/// Errors by which services refuse only for now, in whatever status.
-/// Source: <https://docs.aws.amazon.com/sdkref/latest/guide/feature-retry-behavior.html>.
-const BUSY: [&str; 12] = [
+/// Error codes that mean a temporary failure, regardless of the HTTP status. Source:
+/// <https://docs.aws.amazon.com/sdkref/latest/guide/feature-retry-behavior.html>.
+const RETRYABLE_ERROR_CODES: [&str; 12] = [
     "Throttling",
     "ThrottlingException",
     "ThrottledException",
@@ -66,7 +66,7 @@ impl Client<'_> {
         patience::ask(&signed, self.around, |answer| {
             answer.status.is_some_and(|status| status >= 400) && {
                 let said = String::from_utf8_lossy(&answer.body);
-                BUSY.iter().any(|code| said.contains(&format!(">{code}<")) || said.contains(&format!("{code}\"")))
+                RETRYABLE_ERROR_CODES.iter().any(|code| said.contains(&format!(">{code}<")) || said.contains(&format!("{code}\"")))
             }
         })
         .map_err(|failure| Box::new(self.with_region(*failure)))

@@ -1,8 +1,12 @@
-//! Azure: who asks, and where.
+//! Azure authentication and endpoints.
 //!
-//! Sources: <https://learn.microsoft.com/en-us/entra/identity-platform/v2-oauth2-client-creds-grant-flow> for tokens,
-//! <https://learn.microsoft.com/en-us/entra/identity/managed-identities-azure-resources/how-to-use-vm-token> for machines,
-//! <https://docs.ansible.com/ansible/latest/scenario_guides/guide_azure.html> for variables and the file of credentials.
+//! Sources:
+//! <https://learn.microsoft.com/en-us/entra/identity-platform/v2-oauth2-client-creds-grant-flow>
+//! for tokens,
+//! <https://learn.microsoft.com/en-us/entra/identity/managed-identities-azure-resources/how-to-use-vm-token>
+//! for managed identities,
+//! <https://docs.ansible.com/ansible/latest/scenario_guides/guide_azure.html> for environment
+//! variables and the credentials file.
 
 use super::oauth;
 use crate::{Api, Environment, Failure, Result, encoded};
@@ -15,7 +19,7 @@ use std::collections::HashMap;
 use std::process::Command;
 use std::time::Duration;
 
-/// What may be said of who asks, by the names of options, and the variables that say the same.
+/// The authentication options, each with its equivalent environment variables.
 pub const FIELDS: [(&str, &[&str]); 13] = [
     ("subscription_id", &["AZURE_SUBSCRIPTION_ID"]),
     ("client_id", &["AZURE_CLIENT_ID"]),
@@ -32,41 +36,41 @@ pub const FIELDS: [(&str, &[&str]); 13] = [
     ("cert_validation_mode", &["AZURE_CERT_VALIDATION"]),
 ];
 
-/// What a file of the user says about who asks.
+/// Authentication options from the user's own files.
 #[derive(Clone, Default)]
 pub struct Chosen {
     /// `auto`, `cli`, `credential_file`, `env` or `msi`.
     pub source: Option<String>,
-    /// The part of the file of credentials that counts.
+    /// The profile to use from the credentials file.
     pub profile: Option<String>,
-    /// What it says itself, by the names of [`FIELDS`].
+    /// Explicitly set options, keyed by the names in [`FIELDS`].
     pub fields: HashMap<&'static str, String>,
 }
 
-/// One of Azure's clouds: where to log in, where resources are, and how the names of key vaults end.
+/// An Azure cloud's login endpoint, Resource Manager endpoint and Key Vault DNS suffix.
 struct Cloud {
     login: String,
     manager: String,
     vaults: String,
 }
 
-/// Which way the token comes.
+/// How the access token is obtained.
 #[derive(Debug, PartialEq, Eq)]
-enum Way {
+enum AuthMethod {
     Fields,
     Program,
     Machine,
 }
 
-/// Somebody who asks Azure.
+/// An Azure account and its credentials.
 pub struct Account<'a> {
     fields: HashMap<&'static str, String>,
-    way: Way,
+    way: AuthMethod,
     cloud: Cloud,
     around: &'a Environment,
 }
 
-/// Whether these fields are enough to log in.
+/// Returns whether these fields are enough to log in.
 fn suffices(fields: &HashMap<&'static str, String>) -> bool {
     let has = |name: &str| fields.contains_key(name);
     let proof = ["secret", "oidc_token", "oidc_token_file_path", "x509_certificate_path"].into_iter().any(has);
@@ -74,10 +78,11 @@ fn suffices(fields: &HashMap<&'static str, String>) -> bool {
 }
 
 impl<'a> Account<'a> {
-    /// Looks for credentials: in the options, the environment, `~/.azure/credentials`, and with the program `az`.
+    /// Looks for credentials in the options, the environment and `~/.azure/credentials`, then falls
+    /// back to the Azure CLI (`az`).
     ///
     /// # Errors
-    /// There are none, or the cloud is not known.
+    /// No credentials are found, or the cloud is unknown.
     pub fn find(chosen: &Chosen, around: &'a Environment) -> Result<Account<'a>> {
         let source = chosen.source.as_deref().or_else(|| around.get("ANSIBLE_AZURE_AUTH_SOURCE")).unwrap_or("auto");
         let of_environment = || -> HashMap<&'static str, String> {
@@ -85,19 +90,20 @@ impl<'a> Account<'a> {
         };
         let of_file = || of_file(chosen.profile.as_deref().or_else(|| around.get("AZURE_PROFILE")).unwrap_or("default"), around);
         let (mut fields, way) = match source {
-            "env" => (of_environment(), Way::Fields),
-            "credential_file" => (of_file(), Way::Fields),
-            "cli" => (of_environment(), Way::Program),
-            "msi" => (of_environment(), Way::Machine),
+            "env" => (of_environment(), AuthMethod::Fields),
+            "credential_file" => (of_file(), AuthMethod::Fields),
+            "cli" => (of_environment(), AuthMethod::Program),
+            "msi" => (of_environment(), AuthMethod::Machine),
             "auto" => {
-                // Who names a profile means that one, whatever the environment says.
+                // An explicitly chosen profile takes precedence over the environment.
                 let from = [chosen.fields.clone(), if chosen.profile.is_none() { of_environment() } else { HashMap::new() }, of_file()];
-                // What stands in no place alone may be in several: a secret in the environment, the rest in the file.
+                // Credentials may be split across sources, such as the secret in the environment
+                // and the rest in the file.
                 let all = from.iter().rev().flat_map(|fields| fields.iter().map(|(name, value)| (*name, value.clone()))).collect();
                 match from.into_iter().find(suffices) {
-                    Some(fields) => (fields, Way::Fields),
-                    None if suffices(&all) => (all, Way::Fields),
-                    None => (all, Way::Program),
+                    Some(fields) => (fields, AuthMethod::Fields),
+                    None if suffices(&all) => (all, AuthMethod::Fields),
+                    None => (all, AuthMethod::Program),
                 }
             }
             other => {
@@ -106,7 +112,7 @@ impl<'a> Account<'a> {
             }
         };
         fields.extend(chosen.fields.clone());
-        if way == Way::Fields && !suffices(&fields) {
+        if way == AuthMethod::Fields && !suffices(&fields) {
             let failure = Failure::new("there are no credentials for Azure").note(format!("looked for them by `auth_source: {source}`"));
             return Err(Box::new(failure.hint("set `client_id`, `secret` and `tenant`, or sign in with `az login`")));
         }
@@ -122,19 +128,19 @@ impl<'a> Account<'a> {
     /// Obtains an access token for the resource URL, by the account's login method.
     fn token(&self, resource: &str) -> Result<String> {
         match self.way {
-            Way::Program => self.of_program(resource),
-            Way::Machine => self.of_machine(resource),
-            Way::Fields => self.of_fields(resource),
+            AuthMethod::Program => self.token_from_cli(resource),
+            AuthMethod::Machine => self.token_from_managed_identity(resource),
+            AuthMethod::Fields => self.token_from_fields(resource),
         }
     }
 
     /// Requests an OAuth token with the configured client assertion, client secret, or user and password.
-    fn of_fields(&self, resource: &str) -> Result<String> {
+    fn token_from_fields(&self, resource: &str) -> Result<String> {
         let tenant = self.field("tenant").unwrap_or("organizations");
         let login = self.field("adfs_authority_url").map_or_else(|| format!("{}/{tenant}", self.cloud.login), str::to_owned);
         let url = format!("{}/oauth2/v2.0/token", login.trim_end_matches('/'));
         let scope = format!("{resource}/.default");
-        // Programs of Microsoft's own may ask for those who sign in with a password.
+        // Default to Microsoft's own public client ID, which is allowed to use the password grant.
         let client = self.field("client_id").unwrap_or("04b07795-8ddb-461a-bbee-02f9e1bf7b46");
         let mut fields = vec![("client_id", client), ("scope", scope.as_str())];
         let assertion = self.assertion(client, &url)?;
@@ -173,14 +179,14 @@ impl<'a> Account<'a> {
             Box::new(Failure::new(format!("{path} holds no certificate")).hint("it has to follow the private key, as PEM"))
         })?;
         let print = digest::digest(&digest::SHA1_FOR_LEGACY_USE_ONLY, &certificate);
-        // One of these has to be different each time, and both are short.
+        // The JWT ID (`jti`) must differ for each request.
         let id = format!("{:?}", std::time::SystemTime::now());
         let claims = json!({"iss": client, "sub": client, "aud": url, "jti": URL_SAFE_NO_PAD.encode(id)});
         oauth::statement(json!({"x5t": URL_SAFE_NO_PAD.encode(print)}), claims, &pem).map(Some)
     }
 
     /// Obtains an access token from the Azure CLI, for the user signed in with `az login`.
-    fn of_program(&self, resource: &str) -> Result<String> {
+    fn token_from_cli(&self, resource: &str) -> Result<String> {
         let mut command = Command::new("az");
         command.args(["account", "get-access-token", "--output", "json", "--resource", resource]);
         command.args(self.field("subscription_id").into_iter().flat_map(|id| ["--subscription", id])).envs(self.around.pairs());
@@ -197,7 +203,7 @@ impl<'a> Account<'a> {
     }
 
     /// Obtains an access token for the machine's managed identity from its metadata service.
-    fn of_machine(&self, resource: &str) -> Result<String> {
+    fn token_from_managed_identity(&self, resource: &str) -> Result<String> {
         let own = self.around.get("IDENTITY_ENDPOINT").zip(self.around.get("IDENTITY_HEADER"));
         let root = self.around.get("AZURE_POD_IDENTITY_AUTHORITY_HOST").unwrap_or("http://169.254.169.254").trim_end_matches('/');
         let (place, version, header) = match own {
@@ -221,7 +227,7 @@ impl<'a> Account<'a> {
     /// Returns an authenticated client for Azure Resource Manager.
     ///
     /// # Errors
-    /// The credentials are refused.
+    /// The credentials are rejected.
     pub fn manager(&self) -> Result<Api<'a>> {
         let token = self.token(&self.cloud.manager)?;
         let validate_certs = self.field("cert_validation_mode") != Some("ignore");
@@ -231,7 +237,7 @@ impl<'a> Account<'a> {
     /// Returns an authenticated client for the key vault at this URL.
     ///
     /// # Errors
-    /// The credentials are refused.
+    /// The credentials are rejected.
     pub fn vault(&self, url: &str) -> Result<Api<'a>> {
         Ok(Api::new("the key vault", url.trim_end_matches('/'), self.around)
             .bearing(&self.token(&format!("https://{}", self.cloud.vaults))?))

@@ -1,9 +1,10 @@
-//! Google Cloud: who asks, and where.
+//! Google Cloud authentication and endpoints.
 //!
-//! Sources: <https://cloud.google.com/docs/authentication/application-default-credentials> for the order,
-//! <https://developers.google.com/identity/protocols/oauth2/service-account> for service accounts,
-//! <https://cloud.google.com/compute/docs/access/authenticate-workloads> for the metadata server,
-//! <https://cloud.google.com/sdk/gcloud/reference/topic/configurations> for other addresses of services.
+//! Sources: <https://cloud.google.com/docs/authentication/application-default-credentials> for the
+//! search order, <https://developers.google.com/identity/protocols/oauth2/service-account> for
+//! service accounts, <https://cloud.google.com/compute/docs/access/authenticate-workloads> for the
+//! metadata server, <https://cloud.google.com/sdk/gcloud/reference/topic/configurations> for
+//! endpoint overrides.
 
 use super::oauth;
 use crate::{Api, Environment, Failure, Result, encoded};
@@ -11,53 +12,54 @@ use host::clients::http::{self, Request};
 use serde_json::{Value as Json, json};
 use std::time::Duration;
 
-/// Where tokens are given, unless a file of credentials says otherwise.
-const TOKENS: &str = "https://oauth2.googleapis.com/token";
+/// The token endpoint, unless the credentials file sets `token_uri`.
+const DEFAULT_TOKEN_URL: &str = "https://oauth2.googleapis.com/token";
 
-/// What a file of the user says about who asks.
+/// Authentication options from the user's own files.
 #[derive(Clone, Default)]
 pub struct Chosen {
     /// `application`, `serviceaccount`, `machineaccount` or `accesstoken`.
     pub kind: Option<String>,
-    /// The file of a service account.
+    /// The path to a service account key file.
     pub file: Option<String>,
-    /// The same, where it stands in no file.
+    /// The service account key as inline JSON.
     pub contents: Option<String>,
-    /// Which account of the machine.
+    /// Selects one of the machine's service accounts.
     pub email: Option<String>,
-    /// A token that somebody else has asked for.
+    /// An existing access token.
     pub token: Option<String>,
-    /// What the token is for.
+    /// The OAuth scopes to request.
     pub scopes: Vec<String>,
 }
 
-/// Returns an authenticated client for a Google service. `usual` is its default URL, and `name` what `gcloud config` calls it in endpoint
-/// overrides.
+/// Returns an authenticated client for a Google service. `usual` is its default URL, and `name` is
+/// its name in the endpoint overrides of `gcloud config`.
 ///
 /// # Errors
-/// There are no credentials, or they are refused.
+/// The credentials are missing or rejected.
 pub fn api<'a>(title: &'static str, name: &str, usual: &str, chosen: &Chosen, around: &'a Environment) -> Result<Api<'a>> {
     let other = around.get(&format!("CLOUDSDK_API_ENDPOINT_OVERRIDES_{}", name.to_uppercase()));
     Ok(Api::new(title, other.unwrap_or(usual).trim_end_matches('/'), around).bearing(&token(chosen, around)?))
 }
 
-/// Obtains an access token by the chosen `auth_kind`, by default from the application default credentials.
+/// Obtains an access token as selected by `auth_kind`, by default from the application default
+/// credentials.
 ///
 /// # Errors
-/// As [`api`].
+/// Same as [`api`].
 pub fn token(chosen: &Chosen, around: &Environment) -> Result<String> {
     let lacking = |what: &str, hint: &str| Box::new(Failure::new(format!("there is no {what} for Google Cloud")).hint(hint));
     match chosen.kind.as_deref().unwrap_or("application") {
         "accesstoken" => chosen.token.clone().ok_or_else(|| lacking("token", "set `access_token`, or GCP_ACCESS_TOKEN")),
         "serviceaccount" => match (&chosen.contents, &chosen.file) {
-            (Some(contents), _) => of_text(contents, "`service_account_contents`", chosen, around),
-            (None, Some(file)) => of_file(file, chosen, around),
+            (Some(contents), _) => token_from_json(contents, "`service_account_contents`", chosen, around),
+            (None, Some(file)) => token_from_file(file, chosen, around),
             (None, None) => Err(lacking("service account", "name its file with `service_account_file`, or GCP_SERVICE_ACCOUNT_FILE")),
         },
-        "machineaccount" => of_machine(chosen, around)?.ok_or_else(|| {
+        "machineaccount" => token_from_metadata_server(chosen, around)?.ok_or_else(|| {
             lacking("account of this machine", "this works on machines of Google Cloud alone; elsewhere, use a service account")
         }),
-        "application" => of_application(chosen, around),
+        "application" => token_from_default_credentials(chosen, around),
         other => {
             let failure = Failure::new(format!("`{other}` is no way to log in to Google Cloud"));
             Err(Box::new(failure.hint("`auth_kind` is application, serviceaccount, machineaccount or accesstoken")))
@@ -67,16 +69,16 @@ pub fn token(chosen: &Chosen, around: &Environment) -> Result<String> {
 
 /// Obtains an access token from the application default credentials: `GOOGLE_APPLICATION_CREDENTIALS`, gcloud's file, then the metadata
 /// server.
-fn of_application(chosen: &Chosen, around: &Environment) -> Result<String> {
+fn token_from_default_credentials(chosen: &Chosen, around: &Environment) -> Result<String> {
     if let Some(file) = around.get("GOOGLE_APPLICATION_CREDENTIALS") {
-        return of_file(file, chosen, around);
+        return token_from_file(file, chosen, around);
     }
     let folder = around.get("CLOUDSDK_CONFIG").unwrap_or("~/.config/gcloud");
     let usual = format!("{folder}/application_default_credentials.json");
     if around.path(&usual).exists() {
-        return of_file(&usual, chosen, around);
+        return token_from_file(&usual, chosen, around);
     }
-    let found = if around.flag("NO_GCE_CHECK") { None } else { of_machine(chosen, around)? };
+    let found = if around.flag("NO_GCE_CHECK") { None } else { token_from_metadata_server(chosen, around)? };
     found.ok_or_else(|| {
         let failure = Failure::new("there are no credentials for Google Cloud");
         Box::new(failure.hint("run `gcloud auth application-default login`, or set GOOGLE_APPLICATION_CREDENTIALS"))
@@ -84,22 +86,22 @@ fn of_application(chosen: &Chosen, around: &Environment) -> Result<String> {
 }
 
 /// Obtains an access token with the JSON credentials in a file.
-fn of_file(file: &str, chosen: &Chosen, around: &Environment) -> Result<String> {
+fn token_from_file(file: &str, chosen: &Chosen, around: &Environment) -> Result<String> {
     let path = around.path(file);
     let text = std::fs::read_to_string(&path)
         .map_err(|e| Box::new(Failure::new(format!("cannot read the credentials {}", path.display())).note(e.to_string())))?;
-    of_text(&text, &path.display().to_string(), chosen, around)
+    token_from_json(&text, &path.display().to_string(), chosen, around)
 }
 
 /// Obtains an access token with the JSON credentials of a service account or an authorised user; `place` names their source in errors.
-fn of_text(text: &str, place: &str, chosen: &Chosen, around: &Environment) -> Result<String> {
+fn token_from_json(text: &str, place: &str, chosen: &Chosen, around: &Environment) -> Result<String> {
     let known: Json =
         serde_json::from_str(text).map_err(|e| Box::new(Failure::new(format!("{place} holds no credentials")).note(e.to_string())))?;
     let field = |name: &str| {
         let value = known.get(name).and_then(Json::as_str);
         value.ok_or_else(|| Box::new(Failure::new(format!("the credentials in {place} lack `{name}`"))))
     };
-    let url = known.get("token_uri").and_then(Json::as_str).unwrap_or(TOKENS);
+    let url = known.get("token_uri").and_then(Json::as_str).unwrap_or(DEFAULT_TOKEN_URL);
     match field("type")? {
         "service_account" => {
             let scopes =
@@ -125,7 +127,7 @@ fn of_text(text: &str, place: &str, chosen: &Chosen, around: &Environment) -> Re
 }
 
 /// Obtains an access token for the machine's service account from the metadata server; `None` outside Google Cloud.
-fn of_machine(chosen: &Chosen, around: &Environment) -> Result<Option<String>> {
+fn token_from_metadata_server(chosen: &Chosen, around: &Environment) -> Result<Option<String>> {
     let place = around.first(&["GCE_METADATA_HOST", "GCE_METADATA_ROOT"]).unwrap_or("metadata.google.internal");
     let account = chosen.email.as_deref().unwrap_or("default");
     let mut url = format!("http://{place}/computeMetadata/v1/instance/service-accounts/{}/token", encoded(account));
@@ -133,7 +135,7 @@ fn of_machine(chosen: &Chosen, around: &Environment) -> Result<Option<String>> {
         url += &format!("?scopes={}", encoded(&chosen.scopes.join(",")));
     }
     let headers = vec![("Metadata-Flavor".to_owned(), "Google".to_owned())];
-    // Elsewhere nobody answers, which must not take long.
+    // Fail fast outside Google Cloud, where there is no metadata server.
     let request = Request { headers, use_proxy: false, timeout: Duration::from_secs(3), ..Request::get(&url) };
     let Ok(answer) = http::ask(&request) else { return Ok(None) };
     match answer.status {

@@ -1,4 +1,4 @@
-//! Tokens by OAuth 2.0 (RFC 6749), also for those who prove by a key who they are (RFC 7523).
+//! OAuth 2.0 access tokens (RFC 6749), including JWT assertions (RFC 7523).
 
 use crate::{Environment, Failure, Result, encoded, patience};
 use base64::Engine;
@@ -9,7 +9,7 @@ use ring::signature::{RSA_PKCS1_SHA256, RsaKeyPair};
 use serde_json::{Value as Json, json};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// The grant of those who send a signed statement.
+/// The grant type for a signed JWT assertion.
 pub(crate) const BY_STATEMENT: &str = "urn:ietf:params:oauth:grant-type:jwt-bearer";
 
 /// Posts the form fields of an OAuth grant to a token endpoint and returns the access token.
@@ -33,7 +33,7 @@ pub(crate) fn token(service: &str, url: &str, fields: &[(&str, &str)], around: &
     Err(Box::new(failure.note(format!("asked {url}")).hint("check who asks, and this machine's clock")))
 }
 
-/// The bytes of the first block in a PEM file whose title ends like this.
+/// Decodes the first PEM block whose label ends with `title`.
 pub(crate) fn block(pem: &str, title: &str) -> Option<Vec<u8>> {
     let mut lines =
         pem.lines().skip_while(|line| !(line.starts_with("-----BEGIN ") && line.trim_end().ends_with(&format!("{title}-----"))));

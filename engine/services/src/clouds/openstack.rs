@@ -1,12 +1,14 @@
-//! OpenStack: who asks, and where a cloud's services are.
+//! OpenStack authentication and service discovery.
 //!
-//! Sources: <https://docs.openstack.org/api-ref/identity/v3/#password-authentication-with-scoped-authorization> for tokens,
-//! <https://docs.openstack.org/openstacksdk/latest/user/config/configuration.html> for what clouds are told.
+//! Sources:
+//! <https://docs.openstack.org/api-ref/identity/v3/#password-authentication-with-scoped-authorization>
+//! for tokens, <https://docs.openstack.org/openstacksdk/latest/user/config/configuration.html> for
+//! cloud configuration.
 
 use crate::{Api, Environment, Failure, Result};
 use serde_json::{Map, Value as Json, json};
 
-/// A cloud that has let somebody in.
+/// An authenticated session with a cloud.
 pub struct Session<'a> {
     token: String,
     catalog: Json,
@@ -23,7 +25,7 @@ fn text<'j>(json: &'j Json, name: &str) -> Option<&'j str> {
 
 /// Builds Keystone's reference to a user or project (`kind`): by id, or by name and domain. `of_domain` lists the prefixes of the domain
 /// settings to try.
-fn named(auth: &Json, kind: &str, of_domain: &[&str]) -> Option<Json> {
+fn keystone_reference(auth: &Json, kind: &str, of_domain: &[&str]) -> Option<Json> {
     if let Some(id) = text(auth, &format!("{kind}_id")) {
         return Some(json!({"id": id}));
     }
@@ -36,11 +38,11 @@ fn named(auth: &Json, kind: &str, of_domain: &[&str]) -> Option<Json> {
 }
 
 /// Builds the body of a Keystone v3 token request from a cloud's `auth` settings.
-fn login(auth: &Json) -> Result<Json> {
+fn token_request_body(auth: &Json) -> Result<Json> {
     let lacking = |what: &str| Box::new(Failure::new(format!("the login of this cloud lacks {what}")));
     let user = || {
         let own = text(auth, "user_id").map(|id| json!({"id": id}));
-        own.or_else(|| named(auth, "user", &["user_", ""])).ok_or_else(|| lacking("a `username`"))
+        own.or_else(|| keystone_reference(auth, "user", &["user_", ""])).ok_or_else(|| lacking("a `username`"))
     };
     let (method, proof) = if let Some(secret) = text(auth, "application_credential_secret") {
         let proof = match text(auth, "application_credential_id") {
@@ -58,8 +60,8 @@ fn login(auth: &Json) -> Result<Json> {
     let mut body = json!({"identity": {"methods": [method]}});
     body["identity"][method] = proof;
     let project = text(auth, "project_id").or_else(|| text(auth, "tenant_id")).map(|id| json!({"id": id}));
-    let project = project.or_else(|| named(auth, "project", &["project_", ""]));
-    // Who has an application's credentials acts where those were made.
+    let project = project.or_else(|| keystone_reference(auth, "project", &["project_", ""]));
+    // Application credentials are already scoped to the project they were created in.
     if method != "application_credential" {
         if let Some(project) = project {
             body["scope"] = json!({"project": project});
@@ -73,10 +75,10 @@ fn login(auth: &Json) -> Result<Json> {
 }
 
 impl<'a> Session<'a> {
-    /// Logs in to a cloud, as `clouds.yaml` describes it.
+    /// Logs in to a cloud using its entry in `clouds.yaml`.
     ///
     /// # Errors
-    /// It is not described well enough, nobody answers, or the login is refused.
+    /// The entry is incomplete, the cloud is unreachable, or the login is rejected.
     pub fn open(name: &str, cloud: &Json, region: Option<&str>, around: &'a Environment) -> Result<Session<'a>> {
         let auth = cloud.get("auth").cloned().unwrap_or_else(|| Json::Object(Map::new()));
         let url = text(&auth, "auth_url").ok_or_else(|| Box::new(Failure::new(format!("the cloud `{name}` has no `auth_url`"))))?;
@@ -85,7 +87,7 @@ impl<'a> Session<'a> {
         let validate_certs = cloud.get("verify").and_then(Json::as_bool).unwrap_or(true);
         let ca_path = text(cloud, "cacert").map(|path| around.path(path));
         let api = Api { validate_certs, ca_path: ca_path.clone(), ..Api::new("OpenStack", root, around) };
-        let answer = api.ask("POST", "/auth/tokens", Some(("application/json", login(&auth)?.to_string())));
+        let answer = api.ask("POST", "/auth/tokens", Some(("application/json", token_request_body(&auth)?.to_string())));
         let answer = answer.map_err(|failure| match failure.status {
             Some(401) => Box::new(failure.note(format!("the cloud is `{name}`")).hint("check what `clouds.yaml` says of it")),
             _ => failure,
@@ -96,10 +98,11 @@ impl<'a> Session<'a> {
         Ok(Session { token, catalog, region: region.map(str::to_owned), interface, validate_certs, ca_path, around })
     }
 
-    /// Returns an authenticated client for the catalogue's service of one of the types `kinds`, in the session's region and interface.
+    /// Returns an authenticated client for the catalogue's service of one of the types `kinds`, in
+    /// the session's region and interface.
     ///
     /// # Errors
-    /// The cloud has none in this region.
+    /// The cloud has no such service in this region.
     pub fn service(&self, title: &'static str, kinds: &[&str]) -> Result<Api<'a>> {
         let services = self.catalog.as_array().into_iter().flatten();
         let endpoints = services.filter(|one| text(one, "type").is_some_and(|kind| kinds.contains(&kind)));
@@ -124,7 +127,7 @@ mod tests {
 
     #[test]
     fn logins_of_all_kinds() {
-        let said = |auth: Json| login(&auth).unwrap()["auth"].take();
+        let said = |auth: Json| token_request_body(&auth).unwrap()["auth"].take();
         let password =
             said(json!({"username": "u", "password": "p", "project_name": "q", "user_domain_name": "D", "project_domain_id": "e"}));
         assert_eq!(password["identity"]["password"]["user"], json!({"name": "u", "domain": {"name": "D"}, "password": "p"}));
@@ -132,6 +135,6 @@ mod tests {
         let application = said(json!({"application_credential_id": "i", "application_credential_secret": "s", "project_id": "x"}));
         assert_eq!(application["identity"]["application_credential"], json!({"id": "i", "secret": "s"}));
         assert!(application.get("scope").is_none());
-        assert_eq!(login(&json!({"username": "u"})).unwrap_err().summary, "the login of this cloud lacks a `password`");
+        assert_eq!(token_request_body(&json!({"username": "u"})).unwrap_err().summary, "the login of this cloud lacks a `password`");
     }
 }

@@ -1,7 +1,8 @@
-//! vSphere: what a vCenter or a single ESXi host knows.
+//! A vSphere client for a vCenter or a standalone ESXi host.
 //!
-//! Sources: <https://developer.broadcom.com/xapis/vsphere-web-services-api/latest/> for objects and their properties, which are asked for by
-//! SOAP, and <https://developer.broadcom.com/xapis/vsphere-automation-api/latest/cis/> for tags.
+//! Sources: <https://developer.broadcom.com/xapis/vsphere-web-services-api/latest/> for objects and
+//! their properties (SOAP), and
+//! <https://developer.broadcom.com/xapis/vsphere-automation-api/latest/cis/> for tags.
 
 mod types;
 
@@ -13,60 +14,60 @@ use host::formats::xml::tree::Id;
 use protocol::value::Value;
 use std::collections::{HashMap, HashSet};
 
-/// How many objects one page has at most.
-const PAGE: usize = 1000;
-/// How many objects are asked for their tags at once.
-const TAGGED: usize = 500;
+/// The maximum number of objects per page.
+const PAGE_SIZE: usize = 1000;
+/// The maximum number of objects per tag query.
+const TAG_QUERY_BATCH_SIZE: usize = 500;
 
-/// Something that the service manages, by its kind (`VirtualMachine`) and identifier (`vm-42`).
+/// A managed object reference: a type (`VirtualMachine`) and an ID (`vm-42`).
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct ManagedObject {
-    /// Its kind.
+    /// The object's type.
     pub kind: String,
-    /// What the service calls it.
+    /// The object's ID.
     pub id: String,
 }
 
-/// An object with those properties that it has, by their paths.
+/// An object and its retrieved properties.
 #[derive(Debug, Clone)]
 pub struct Found {
-    /// Which one.
+    /// The object's reference.
     pub object: ManagedObject,
-    /// What it says.
+    /// Property values, keyed by property path.
     pub properties: HashMap<String, Value>,
 }
 
-/// A tag of an object.
+/// A tag attached to an object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Tag {
-    /// What the service calls it.
+    /// The tag's ID.
     pub id: String,
-    /// What people call it.
+    /// The tag's display name.
     pub name: String,
     /// The name of its category.
     pub category: String,
 }
 
-/// A session of somebody who has logged in. It ends when this is dropped.
+/// An authenticated session. Logs out when dropped.
 pub struct Session<'a> {
     api: Api<'a>,
-    /// What the service starts from: `rootFolder`, `viewManager` and others.
+    /// The service content: `rootFolder`, `viewManager` and the other entry points.
     content: HashMap<String, ManagedObject>,
 }
 
 impl ManagedObject {
     /// Formats the reference as an XML element of this name.
     fn written(&self, element: &str) -> String {
-        format!("<{element} type=\"{}\">{}</{element}>", escaped(&self.kind), escaped(&self.id))
+        format!("<{element} type=\"{}\">{}</{element}>", escape_xml(&self.kind), escape_xml(&self.id))
     }
 }
 
-fn escaped(text: &str) -> String {
+fn escape_xml(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
 /// Parses an XML element as a managed object reference.
-fn reference(answer: &Answer, of: Id) -> ManagedObject {
+fn parse_reference(answer: &Answer, of: Id) -> ManagedObject {
     ManagedObject { kind: answer.attribute(of, "type").unwrap_or_default().to_owned(), id: answer.content(of) }
 }
 
@@ -89,19 +90,19 @@ impl<'a> Session<'a> {
     /// Logs in to a vCenter or ESXi host and returns the session.
     ///
     /// # Errors
-    /// Nobody answers, or the service lets this user not in.
+    /// The service is unreachable or rejects the login.
     pub fn begin(mut api: Api<'a>, user: &str, password: &str) -> Result<Session<'a>> {
-        // It answers so to all that is wrong with a question, and asking again does not help.
+        // SOAP reports every invalid request as a 500, so retrying does not help.
         api.settled = &[500];
-        // The oldest version that all supported ones still speak.
+        // The oldest API version that all supported servers still accept.
         api.headers.push(("SOAPAction".into(), "urn:vim25/6.7".into()));
         let start = ManagedObject { kind: "ServiceInstance".into(), id: "ServiceInstance".into() };
         let (answer, _) = call(&api, "RetrieveServiceContent", &start, "")?;
         let place = answer.at(&["Body", "RetrieveServiceContentResponse", "returnval"]);
         let place = place.ok_or_else(|| Box::new(Failure::new(format!("{} is no vCenter and no ESXi host", api.root))))?;
-        let content = answer.children(place).map(|(name, id)| (name.to_owned(), reference(&answer, id))).collect();
+        let content = answer.children(place).map(|(name, id)| (name.to_owned(), parse_reference(&answer, id))).collect();
         let mut session = Session { api, content };
-        let who = format!("<userName>{}</userName><password>{}</password>", escaped(user), escaped(password));
+        let who = format!("<userName>{}</userName><password>{}</password>", escape_xml(user), escape_xml(password));
         let (_, cookie) =
             call(&session.api, "Login", session.manager("sessionManager")?, &who).map_err(|failure| match failure.status {
                 Some(500) => {
@@ -121,10 +122,10 @@ impl<'a> Session<'a> {
         self.content.get(name).ok_or_else(|| Box::new(Failure::new(format!("{} has no `{name}`", self.api.name))))
     }
 
-    /// The folder that holds everything.
+    /// Returns the root folder of the inventory.
     ///
     /// # Errors
-    /// The service names none.
+    /// The service content has no root folder.
     pub fn root(&self) -> Result<ManagedObject> {
         self.manager("rootFolder").cloned()
     }
@@ -132,34 +133,35 @@ impl<'a> Session<'a> {
     /// Finds the object at an inventory path such as `/DC1/vm/production`; `None` if there is none.
     ///
     /// # Errors
-    /// The service refuses.
+    /// The request fails.
     pub fn at(&self, path: &str) -> Result<Option<ManagedObject>> {
-        let path = format!("<inventoryPath>{}</inventoryPath>", escaped(path.trim_matches('/')));
+        let path = format!("<inventoryPath>{}</inventoryPath>", escape_xml(path.trim_matches('/')));
         let (answer, _) = call(&self.api, "FindByInventoryPath", self.manager("searchIndex")?, &path)?;
-        Ok(answer.at(&["Body", "FindByInventoryPathResponse", "returnval"]).map(|id| reference(&answer, id)))
+        Ok(answer.at(&["Body", "FindByInventoryPathResponse", "returnval"]).map(|id| parse_reference(&answer, id)))
     }
 
-    /// All objects of a kind below another one, with these properties; all that they have where none is named.
+    /// Returns all objects of type `kind` under `container`, with the properties `paths`, or with
+    /// all properties if `paths` is empty.
     ///
     /// # Errors
-    /// The service refuses, for instance since there is no such property.
+    /// The request fails, for example because a property does not exist.
     pub fn below(&self, container: &ManagedObject, kind: &str, paths: &[String]) -> Result<Vec<Found>> {
         let view = format!("{}<type>{kind}</type><recursive>true</recursive>", container.written("container"));
         let (answer, _) = call(&self.api, "CreateContainerView", self.manager("viewManager")?, &view)?;
-        let view = answer.at(&["Body", "CreateContainerViewResponse", "returnval"]).map(|id| reference(&answer, id));
+        let view = answer.at(&["Body", "CreateContainerViewResponse", "returnval"]).map(|id| parse_reference(&answer, id));
         let view = view.ok_or_else(|| Box::new(Failure::new(format!("{} shows nothing of `{}`", self.api.name, container.id))))?;
         let way = "<skip>true</skip><selectSet xsi:type=\"TraversalSpec\"><name>view</name><type>ContainerView</type><path>view</path>\
                    <skip>false</skip></selectSet>";
         let found = self.properties(&format!("{}{way}", view.written("obj")), kind, paths);
-        // The session takes it along if this fails.
+        // If this fails, the view is destroyed when the session ends.
         let _ = call(&self.api, "DestroyView", &view, "");
         found
     }
 
-    /// The names of custom attributes by their keys. A single ESXi host has none.
+    /// Returns the names of custom attributes by key. A standalone ESXi host has none.
     ///
     /// # Errors
-    /// The service refuses.
+    /// The request fails.
     pub fn attributes(&self) -> Result<HashMap<String, String>> {
         let Some(manager) = self.content.get("customFieldsManager") else { return Ok(HashMap::new()) };
         let found = self.properties(&manager.written("obj"), &manager.kind, &["field".to_owned()])?;
@@ -173,12 +175,12 @@ impl<'a> Session<'a> {
         let collector = self.manager("propertyCollector")?;
         let wanted: String = match paths {
             [] => "<all>true</all>".into(),
-            paths => paths.iter().map(|path| format!("<pathSet>{}</pathSet>", escaped(path))).collect(),
+            paths => paths.iter().map(|path| format!("<pathSet>{}</pathSet>", escape_xml(path))).collect(),
         };
         let asked = format!(
             "<specSet><propSet><type>{}</type>{wanted}</propSet><objectSet>{objects}</objectSet></specSet>\
-             <options><maxObjects>{PAGE}</maxObjects></options>",
-            escaped(kind)
+             <options><maxObjects>{PAGE_SIZE}</maxObjects></options>",
+            escape_xml(kind)
         );
         let (mut method, mut arguments) = ("RetrievePropertiesEx", asked);
         let mut all = Vec::new();
@@ -194,14 +196,14 @@ impl<'a> Session<'a> {
                 }
             }
             let Some(token) = token else { return Ok(all) };
-            (method, arguments) = ("ContinueRetrievePropertiesEx", format!("<token>{}</token>", escaped(&token)));
+            (method, arguments) = ("ContinueRetrievePropertiesEx", format!("<token>{}</token>", escape_xml(&token)));
         }
     }
 
-    /// The tags of objects, in their order. A single ESXi host has none.
+    /// Returns the tags of each object, in the order of `objects`. A standalone ESXi host has none.
     ///
     /// # Errors
-    /// The service refuses.
+    /// A request fails.
     pub fn tags(&self, objects: &[ManagedObject], user: &str, password: &str) -> Result<Vec<Vec<Tag>>> {
         let root = format!("{}/rest/com/vmware/cis", self.api.root);
         let mut api =
@@ -211,7 +213,7 @@ impl<'a> Session<'a> {
         let session = session.get("value").and_then(serde_json::Value::as_str).unwrap_or_default();
         api.headers = vec![("vmware-api-session-id".into(), session.to_owned())];
         let mut attached: HashMap<String, Vec<String>> = HashMap::new();
-        for some in objects.chunks(TAGGED) {
+        for some in objects.chunks(TAG_QUERY_BATCH_SIZE) {
             let ids: Vec<_> = some.iter().map(|object| serde_json::json!({"id": object.id, "type": object.kind})).collect();
             let asked = serde_json::json!({"object_ids": ids}).to_string();
             let path = "/tagging/tag-association?~action=list-attached-tags-on-objects";
@@ -242,7 +244,7 @@ impl<'a> Session<'a> {
 impl Drop for Session<'_> {
     fn drop(&mut self) {
         if let Some(manager) = self.content.get("sessionManager") {
-            // It would end by itself after a while.
+            // If logging out fails, the session expires eventually.
             let _ = call(&self.api, "Logout", manager, "");
         }
     }
@@ -250,7 +252,7 @@ impl Drop for Session<'_> {
 
 /// Parses an `objects` element of a property response to the object and its properties.
 fn found(answer: &Answer, of: Id) -> Option<Found> {
-    let object = reference(answer, answer.child(of, "obj")?);
+    let object = parse_reference(answer, answer.child(of, "obj")?);
     let properties = answer
         .children(of)
         .filter(|(name, _)| *name == "propSet")

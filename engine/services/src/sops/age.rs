@@ -1,4 +1,4 @@
-//! Messages that age has encrypted for an X25519 key.
+//! Decrypts age messages with X25519 recipients.
 //!
 //! Source: <https://github.com/C2SP/C2SP/blob/main/age.md>.
 
@@ -9,17 +9,17 @@ use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
 use ring::{hkdf, hmac};
 
 const FIRST_LINE: &str = "age-encryption.org/v1";
-/// So much of a message is encrypted at once, and its code.
-const CHUNK: usize = (64 << 10) + 16;
+/// The size of an encrypted chunk: 64 KiB plus the authentication tag.
+const CHUNK_BYTES: usize = (64 << 10) + 16;
 
-/// A private key with the public one that belongs to it.
+/// An X25519 key pair.
 pub(super) struct Identity {
     private: [u8; 32],
     public: [u8; 32],
 }
 
 impl Identity {
-    /// Parses the secret keys in a text as `age-keygen` writes it, one on a line; other lines are ignored.
+    /// Parses the secret keys in `age-keygen` output, one per line. Other lines are ignored.
     pub(super) fn all(text: &str) -> Vec<Identity> {
         let keys = text.lines().map(str::trim).filter(|line| line.starts_with("AGE-SECRET-KEY-1"));
         keys.filter_map(|line| Some(Identity::new(bech32(&line.to_ascii_lowercase())?))).collect()
@@ -30,7 +30,8 @@ impl Identity {
     }
 }
 
-/// The 32 bytes in a text such as `age-secret-key-1…`. A wrong letter gives a key that opens nothing, so the checksum is not looked at.
+/// Decodes the 32 bytes of a string such as `age-secret-key-1…`. The checksum is not verified,
+/// because a mistyped key simply fails to decrypt.
 fn bech32(text: &str) -> Option<[u8; 32]> {
     const LETTERS: &str = "qpzry9x8gf2tvdw0s3jn54khce6mua7l";
     let data = text.rsplit_once('1')?.1;
@@ -47,7 +48,7 @@ fn bech32(text: &str) -> Option<[u8; 32]> {
 }
 
 /// Derives a 32-byte key from a secret by HKDF-SHA256.
-fn derived(secret: &[u8], salt: &[u8], info: &[u8]) -> Option<[u8; 32]> {
+fn derive_key(secret: &[u8], salt: &[u8], info: &[u8]) -> Option<[u8; 32]> {
     let mut key = [0; 32];
     let info = [info];
     let made = hkdf::Salt::new(hkdf::HKDF_SHA256, salt).extract(secret);
@@ -56,13 +57,13 @@ fn derived(secret: &[u8], salt: &[u8], info: &[u8]) -> Option<[u8; 32]> {
 }
 
 /// Decrypts with ChaCha20-Poly1305; `None` if authentication fails.
-fn opened(key: &[u8; 32], nonce: [u8; 12], mut sealed: Vec<u8>) -> Option<Vec<u8>> {
+fn decrypt_chacha20_poly1305(key: &[u8; 32], nonce: [u8; 12], mut sealed: Vec<u8>) -> Option<Vec<u8>> {
     let key = LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, key).ok()?);
     let plain = key.open_in_place(Nonce::assume_unique_for_key(nonce), Aad::empty(), &mut sealed).ok()?;
     Some(plain.to_vec())
 }
 
-/// Decrypts an ASCII-armoured age message; `None` if no identity fits or it is damaged.
+/// Decrypts an ASCII-armoured age message; `None` if no identity matches or it is corrupt.
 pub(super) fn decrypted(message: &str, identities: &[Identity]) -> Option<Vec<u8>> {
     let armored = message.trim().strip_prefix("-----BEGIN AGE ENCRYPTED FILE-----")?.strip_suffix("-----END AGE ENCRYPTED FILE-----")?;
     let bytes = BASE64_STANDARD.decode(armored.split_whitespace().collect::<String>()).ok()?;
@@ -78,39 +79,39 @@ pub(super) fn decrypted(message: &str, identities: &[Identity]) -> Option<Vec<u8
     let file_key = lines.windows(2).find_map(|lines| {
         let share: [u8; 32] = BASE64_STANDARD_NO_PAD.decode(lines[0].strip_prefix("-> X25519 ")?).ok()?.try_into().ok()?;
         let wrapped = BASE64_STANDARD_NO_PAD.decode(lines[1]).ok()?;
-        identities.iter().find_map(|identity| unwrapped(&share, &wrapped, identity))
+        identities.iter().find_map(|identity| unwrap_file_key(&share, &wrapped, identity))
     })?;
-    let key = hmac::Key::new(hmac::HMAC_SHA256, &derived(&file_key, &[], b"header")?);
+    let key = hmac::Key::new(hmac::HMAC_SHA256, &derive_key(&file_key, &[], b"header")?);
     hmac::verify(&key, &bytes[..end], &code).ok()?;
 
     let (nonce, body) = bytes[line_end + 1..].split_at_checked(16)?;
-    let key = derived(&file_key, nonce, b"payload")?;
-    let (mut plain, last) = (Vec::new(), body.chunks(CHUNK).count().checked_sub(1)?);
-    for (number, chunk) in body.chunks(CHUNK).enumerate() {
+    let key = derive_key(&file_key, nonce, b"payload")?;
+    let (mut plain, last) = (Vec::new(), body.chunks(CHUNK_BYTES).count().checked_sub(1)?);
+    for (number, chunk) in body.chunks(CHUNK_BYTES).enumerate() {
         let mut nonce = [0; 12];
         nonce[3..11].copy_from_slice(&u64::try_from(number).ok()?.to_be_bytes());
         nonce[11] = u8::from(number == last);
-        plain.extend(opened(&key, nonce, chunk.to_vec())?);
+        plain.extend(decrypt_chacha20_poly1305(&key, nonce, chunk.to_vec())?);
     }
     Some(plain)
 }
 
-/// Decrypts the file key of an X25519 recipient stanza with this identity; `None` if it does not fit.
-fn unwrapped(share: &[u8; 32], wrapped: &[u8], identity: &Identity) -> Option<Vec<u8>> {
+/// Decrypts the file key of an X25519 recipient stanza; `None` if `identity` does not match.
+fn unwrap_file_key(share: &[u8; 32], wrapped: &[u8], identity: &Identity) -> Option<Vec<u8>> {
     let secret = MontgomeryPoint(*share).mul_clamped(identity.private).to_bytes();
-    // A share of low order would give a secret that everybody knows.
+    // A low-order point would yield a publicly known secret.
     if secret == [0; 32] {
         return None;
     }
-    let key = derived(&secret, &[share.as_slice(), &identity.public].concat(), b"age-encryption.org/v1/X25519")?;
-    opened(&key, [0; 12], wrapped.to_vec())
+    let key = derive_key(&secret, &[share.as_slice(), &identity.public].concat(), b"age-encryption.org/v1/X25519")?;
+    decrypt_chacha20_poly1305(&key, [0; 12], wrapped.to_vec())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Key and message were made by `age-keygen` and `age` 1.1.1.
+    /// The key and the message were generated with `age-keygen` and `age` 1.1.1.
     const KEY: &str = "# created: 2026-12-22T13:41:24Z\nAGE-SECRET-KEY-1PWK4SCZNUUFAWVGVX6MFL0FU5DWHQTF46PXVV0DDGX5MJFJC4L0QU3EKYS\n";
     const MESSAGE: &str = "-----BEGIN AGE ENCRYPTED FILE-----
 YWdlLWVuY3J5cHRpb24ub3JnL3YxCi0+IFgyNTUxOSA5RmJMT0pYNzBLTStXR2lU

@@ -1,4 +1,4 @@
-//! The key of a file, opened by one of those that it was encrypted for.
+//! Decrypts a SOPS file's data key with one of its recipients' keys.
 
 use super::age::{Identity, decrypted};
 use crate::aws::{Chain, Chosen, Client, endpoint};
@@ -100,7 +100,7 @@ fn decrypt_with_gpg(message: &str, around: &Environment) -> Result<Vec<u8>, Stri
     command.args(["--no-tty", "--quiet", "--decrypt"]).envs(around.pairs());
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().map_err(|e| format!("cannot start `{program}`: {e}"))?;
-    // The message is smaller than a pipe's buffer; a program that does not read it says why below.
+    // The message fits in the pipe buffer. If gpg does not read it, its error is reported below.
     let _ = child.stdin.take().map(|mut input| input.write_all(message.as_bytes()));
     let output = child.wait_with_output().map_err(|e| e.to_string())?;
     match output.status.success() {

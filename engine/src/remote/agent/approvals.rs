@@ -8,11 +8,11 @@ use tokio::sync::{mpsc, oneshot};
 /// Changes that an agent is about to make. It waits for the verdict.
 pub(crate) struct ApprovalRequest {
     pub(crate) changes: Vec<Change>,
-    /// Takes true to approve. Dropping it refuses.
+    /// Send true to approve. Dropping the sender rejects the changes.
     pub(crate) verdict: oneshot::Sender<bool>,
 }
 
-/// The tasks that decide about changes, by request ID.
+/// The tasks that approve or reject changes, by request ID.
 #[derive(Default)]
 pub(crate) struct Approvals(Mutex<HashMap<u64, mpsc::UnboundedSender<ApprovalRequest>>>);
 
@@ -31,7 +31,7 @@ impl Approvals {
         Approver { approvals: self.clone(), id, requests }
     }
 
-    /// Returns the verdict on changes of the request `id`. Without an approver, they are refused.
+    /// Returns the verdict on the changes of request `id`. Without an approver, they are rejected.
     pub(super) async fn decide(&self, id: u64, changes: Vec<Change>) -> bool {
         let (verdict, receiver) = oneshot::channel();
         let sender = self.senders().get(&id).cloned();

@@ -1,26 +1,28 @@
-//! What an agent is told when it asks, in the middle of a task, which packages later tasks of the plan will install.
+//! Answers an agent's mid-task query for the packages that later tasks in the plan will install.
 
 use modules::fast::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// Works out the packages. It is called only if the agent asks: a host that has all its packages never does.
+/// Computes the package names. It is called only on request, and a host that already has all its
+/// packages never asks.
 type Guess = Arc<dyn Fn() -> Vec<String> + Send + Sync>;
 
-/// Who can answer, by the ID of the request that the agent is at.
+/// The registered callbacks, by the ID of the request that the agent is running.
 #[derive(Default)]
 pub(crate) struct LaterPackages(Mutex<HashMap<u64, Guess>>);
 
-/// Keeps an answer on offer for as long as it lives.
+/// A guard that unregisters its callback when dropped.
 pub(crate) struct Offered(Arc<LaterPackages>, u64);
 
 impl LaterPackages {
-    /// Offers an answer to the agent that runs the request `id`.
+    /// Registers a callback for the agent that runs request `id`.
     pub(crate) fn offer(self: &Arc<Self>, id: u64, guess: impl Fn() -> Vec<String> + Send + Sync + 'static) -> Offered {
         self.all().insert(id, Arc::new(guess));
         Offered(self.clone(), id)
     }
 
-    /// Returns the packages for the agent that runs the request `id`; none if nothing is on offer.
+    /// Returns the packages for the agent that runs request `id`; empty if no callback is
+    /// registered.
     pub(super) fn names(&self, id: Option<u64>) -> Vec<String> {
         let guess = id.and_then(|id| self.all().get(&id).cloned());
         guess.map(|guess| guess()).unwrap_or_default()

@@ -1,4 +1,5 @@
-//! What a plan has made of a machine so far lies in the memory of one of its agents, and goes along with the plan from one to the next.
+//! A plan's overlay for a machine lives in the memory of one of its agents, and moves between
+//! agents as the plan proceeds.
 
 use super::Agent;
 use crate::error::Result;
@@ -9,8 +10,8 @@ use tokio::sync::{Mutex, MutexGuard};
 
 type ByTree = HashMap<String, Arc<Agent>>;
 
-/// The agents that hold it for a host of the inventory, whatever connection and user they came by. Each stands behind the files that it sees:
-/// some plays for a host work on this machine.
+/// The agents that hold the overlays of one inventory host, across connections and users. They are
+/// keyed by file system, because some plays for a host run on the controller.
 #[derive(Default)]
 pub(crate) struct Planners(Mutex<ByTree>);
 
@@ -22,7 +23,7 @@ impl Planners {
         if let Some(before) = planners.get(&agent.tree).filter(|before| !Arc::ptr_eq(before, agent)) {
             match before.alive() {
                 true => agent.put_overlay(before.take_overlay().await?).await?,
-                // It took along what it had planned.
+                // The previous agent's overlay was lost when it exited.
                 false => agent.send(&ToAgent::LeaveOpen { path: None, why: "what came before an error of the agent".into() }).await?,
             }
         }
@@ -38,7 +39,7 @@ impl Planners {
         found.or_else(|| alive.find(|planner| !planner.is_here())).cloned()
     }
 
-    /// Forgets agents that are to end.
+    /// Removes agents that are about to be stopped.
     pub(crate) async fn forget(&self, gone: &[Arc<Agent>]) {
         self.0.lock().await.retain(|_, planner| !gone.iter().any(|agent| Arc::ptr_eq(agent, planner)));
     }

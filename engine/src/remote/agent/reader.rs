@@ -1,4 +1,4 @@
-//! What an agent says: responses go to whoever waits for them, and it gets the content that it asks for.
+//! Reads an agent's messages: routes responses to their callers and serves content requests.
 
 use super::{Callbacks, Running, Waiting, gone, lock};
 use crate::error::{Diagnostic, Kind};
@@ -16,17 +16,17 @@ use std::time::Duration;
 use tokio::io::AsyncRead;
 use tokio::sync::mpsc;
 
-/// Reads what an agent says.
+/// Reads and dispatches an agent's messages.
 pub(super) struct Reader {
     pub(super) host: String,
     pub(super) link: Arc<Link>,
-    // Weak, so that the agent ends when the last `Agent` is dropped.
+    // Weak, so that the agent exits when the last `Agent` is dropped.
     pub(super) frames: mpsc::WeakSender<Vec<u8>>,
     pub(super) waiting: Arc<Mutex<Waiting>>,
     pub(super) contents: Arc<Contents>,
     pub(super) packages: Arc<PackageLists>,
     pub(super) callbacks: Callbacks,
-    /// The full agent for its machine.
+    /// The full agent executable for the host's platform.
     pub(super) full: Option<Arc<Executable>>,
 }
 
@@ -42,7 +42,7 @@ impl Reader {
         };
         let error = Box::new(ended(&self.host, &said, ending, error.as_ref()).await);
         let waiting = &mut *lock(&self.waiting);
-        // Where it has said that it ends, nothing of this was begun.
+        // If the agent announced its exit, it has not started any of these requests.
         let not_begun = waiting.end.is_some();
         waiting.end = Some(error.clone());
         for (_, Running { id, reply, .. }) in waiting.runs.drain() {
@@ -54,7 +54,8 @@ impl Reader {
         }
     }
 
-    /// Handles one message of the agent: passes a reply to whoever waits for it, or serves a request for content or about packages.
+    /// Handles one message from the agent: routes a reply to its caller, or serves a request for
+    /// content or package information.
     fn take(&self, message: FromAgent) {
         match message {
             FromAgent::Done(mut response) => {
@@ -103,7 +104,7 @@ impl Reader {
                 tokio::spawn(async move {
                     let found = packages.find(names).await;
                     if let Some((frames, answer)) = frames.upgrade().zip(wire::encode(&ToAgent::PackageFiles(found.to_vec())).ok()) {
-                        // An agent that is gone waits for nothing.
+                        // If the agent has exited, it no longer needs a reply.
                         let _ = frames.send(answer).await;
                     }
                 });
@@ -114,7 +115,7 @@ impl Reader {
                 }
             }
             FromAgent::NeedBlob { hash, .. } if hash == wire::LATER_PACKAGES => {
-                // An agent works in order, so it is at the oldest request.
+                // An agent runs requests in order, so the oldest is the current request.
                 let id = lock(&self.waiting).runs.iter().min_by_key(|(number, _)| **number).map(|(_, run)| run.id);
                 let (frames, later) = (self.frames.clone(), self.callbacks.later_packages.clone());
                 tokio::spawn(async move {
@@ -137,12 +138,12 @@ impl Reader {
                     };
                     let data = if is_approved { APPROVED.to_vec() } else { Vec::new() };
                     if let Some((frames, answer)) = frames.upgrade().zip(wire::encode(&ToAgent::Blob { hash, data, last: true }).ok()) {
-                        // An agent that is gone waits for nothing.
+                        // If the agent has exited, it no longer needs a reply.
                         let _ = frames.send(answer).await;
                     }
                 });
             }
-            // In a task of its own, because the agent may not read before it has written more.
+            // Use a separate task, because the agent may need to write more before it reads.
             FromAgent::NeedBlob { hash, most } => {
                 if let Some(frames) = self.frames.upgrade() {
                     let (contents, compression) = (self.contents.clone(), Compression::new(self.link.clone()));
@@ -153,7 +154,7 @@ impl Reader {
                 if let Some(frames) = self.frames.upgrade() {
                     let (contents, mut compression) = (self.contents.clone(), Compression::new(self.link.clone()));
                     tokio::task::spawn_blocking(move || {
-                        // The agent asks for no more than fits into one message.
+                        // The agent never requests more than fits in one message.
                         let small = wire::encode(&ToAgent::SmallBlobs(contents.small(hashes)));
                         let _ = small.map(|frame| frames.blocking_send(compression.frame(frame)));
                     });

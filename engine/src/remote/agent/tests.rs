@@ -1,4 +1,4 @@
-//! Tests of what stands in `agent.rs`.
+//! Tests for `agent.rs`.
 
 use super::*;
 use crate::transport::Tail;
@@ -13,14 +13,14 @@ fn response(id: u64) -> Response {
     Response { id, ..Response::default() }
 }
 
-/// The other end of the wire.
-struct Far {
+/// The agent's end of the connection.
+struct FakeAgent {
     from: DuplexStream,
     to: DuplexStream,
     errors: DuplexStream,
 }
 
-impl Far {
+impl FakeAgent {
     async fn say(&mut self, message: &FromAgent) {
         self.to.write_all(&wire::encode(message).unwrap()).await.unwrap();
     }
@@ -34,14 +34,14 @@ impl Far {
     }
 }
 
-async fn pair(contents: Contents, code: i32) -> (Agent, Far) {
-    let (agent, far) = greeted(wire::VERSION, contents, code).await;
+async fn pair(contents: Contents, code: i32) -> (Agent, FakeAgent) {
+    let (agent, far) = connect_with_version(wire::VERSION, contents, code).await;
     (agent.unwrap(), far)
 }
 
-async fn greeted(version: &str, contents: Contents, code: i32) -> (Result<Agent>, Far) {
+async fn connect_with_version(version: &str, contents: Contents, code: i32) -> (Result<Agent>, FakeAgent) {
     let ((stdin, from), (to, stdout), (errors, stderr)) = (tokio::io::duplex(4096), tokio::io::duplex(4096), tokio::io::duplex(4096));
-    let mut far = Far { from, to, errors };
+    let mut far = FakeAgent { from, to, errors };
     far.say(&FromAgent::Hello {
         version: version.into(),
         user: "app".into(),
@@ -64,7 +64,7 @@ async fn greeted(version: &str, contents: Contents, code: i32) -> (Result<Agent>
 
 #[tokio::test]
 async fn an_agent_of_another_version_is_refused() {
-    let error = greeted("9.9.9", Contents::default(), 0).await.0.err().unwrap();
+    let error = connect_with_version("9.9.9", Contents::default(), 0).await.0.err().unwrap();
     assert_eq!(error.summary, format!("the agent on web is of version 9.9.9, not {}", wire::VERSION));
 }
 
@@ -72,7 +72,7 @@ async fn an_agent_of_another_version_is_refused() {
 async fn answers_find_their_requests() {
     let (agent, mut far) = pair(Contents::default(), 0).await;
     assert_eq!(agent.user, "app");
-    // The same number twice: callers number for themselves.
+    // Use the same ID twice, since each caller picks its own IDs.
     let (first, second) = (agent.ask(request(7)).await.unwrap(), agent.ask(request(7)).await.unwrap());
     let mut numbers = Vec::new();
     for _ in 0..2 {

@@ -1,4 +1,4 @@
-//! The `FindUndeclared` message. The names in a ledger are requested ahead of their use, so that they cost no round trip of their own.
+//! The `FindUndeclared` message. A ledger's names are prefetched to avoid an extra round trip.
 
 use super::{Agent, gone, lock, unreadable_ledger};
 use crate::error::Result;
@@ -15,13 +15,14 @@ impl Agent {
         }
     }
 
-    /// Asks under which names the ledger has tasks. The host has to be locked, so that the answer holds until the run ends.
+    /// Requests the names under which the ledger has tasks. The host must be locked, so that the
+    /// reply stays valid until the run ends.
     pub(crate) async fn ask_names(&self) {
         let reply = self.send_question(&ToAgent::FindUndeclared(Run::default())).await;
         *lock(&self.names) = reply.ok();
     }
 
-    /// Takes the answer to `ask_names`; `None` if there is none.
+    /// Takes the reply to `ask_names`; `None` if there is none.
     pub(crate) async fn take_names(&self) -> Option<Vec<Name>> {
         let reply = lock(&self.names).take()?;
         let FromAgent::Undeclared(said) = reply.awaited().await.ok()? else { return None };

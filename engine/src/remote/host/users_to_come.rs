@@ -1,4 +1,4 @@
-//! Plans for users whom the plan itself makes, and for logins that it makes possible: nobody can become such a user yet, or come in that way.
+//! Plans tasks for users and logins that do not exist until the plan is applied.
 
 use super::{Host, PendingResponse};
 use crate::error::{Diagnostic, Result};
@@ -24,7 +24,7 @@ impl Host {
         if !overlay.may_have_user(user) {
             return None;
         }
-        // Another user's agent looks for `~` elsewhere.
+        // Another user's agent would expand `~` to the wrong directory.
         let home = overlay.home_of(user).map(str::to_owned);
         let knows_home = home.is_some() || !request.args.values().any(|arg| arg.to_string().contains('~'));
         let mut request = request;
@@ -35,9 +35,9 @@ impl Host {
         };
         Some(answer.map(|mut response| {
             if let Some(Value::Map(facts)) = response.returns.get_mut("ansible_facts") {
-                own_facts(user, home.as_deref(), Arc::make_mut(facts));
+                rewrite_user_facts(user, home.as_deref(), Arc::make_mut(facts));
             }
-            by_user_to_come(user, response, knows_home)
+            adjust_for_planned_user(user, response, knows_home)
         }))
     }
 
@@ -65,7 +65,7 @@ impl Host {
             }
         }
         let own = login.map(|user| {
-            // Root needs no sudo, which small systems lack.
+            // Root does not need sudo, which minimal systems lack.
             let method = if planner.user == "root" { "su" } else { "sudo" };
             Become { method: method.into(), user, exe: None, flags: None, password: None }
         });
@@ -81,7 +81,7 @@ impl Host {
 
 /// Adjusts a response that another user's agent planned for a user who does not exist yet: new files get that owner and an unknown group.
 /// The status is unknown without `knows_home`, or if the task did not succeed.
-fn by_user_to_come(user: &str, mut response: Response, knows_home: bool) -> Response {
+fn adjust_for_planned_user(user: &str, mut response: Response, knows_home: bool) -> Response {
     if !knows_home || !matches!(response.status, Status::Done | Status::Skipped) {
         return Response { status: Status::Unknown(format!("runs as the user {user}, to be made first")), ..response };
     }
@@ -98,7 +98,7 @@ fn by_user_to_come(user: &str, mut response: Response, knows_home: bool) -> Resp
 
 /// Rewrites the user facts that another user gathered so that they describe `user`, who does not exist yet; ids, GECOS and shell become
 /// unknown.
-fn own_facts(user: &str, home: Option<&str>, facts: &mut Map) {
+fn rewrite_user_facts(user: &str, home: Option<&str>, facts: &mut Map) {
     let later = || Value::unknown(format!("an account of {user}, to be made first"));
     for (name, value) in facts.iter_mut() {
         match name.as_str() {
@@ -128,7 +128,7 @@ mod tests {
         let text = |text: &str| Value::str(text);
         let facts = || [("ansible_user_id", "root"), ("ansible_user_dir", "/root"), ("ansible_user_uid", "0"), ("ansible_system", "Linux")];
         let mut told: Map = facts().into_iter().map(|(name, value)| (text(name), text(value))).collect();
-        own_facts("deploy", Some("/home/deploy"), &mut told);
+        rewrite_user_facts("deploy", Some("/home/deploy"), &mut told);
         let fact = |name: &str| told.get(name).cloned().unwrap_or_default();
         assert_eq!(
             [fact("ansible_user_id"), fact("ansible_user_dir"), fact("ansible_system")],

@@ -1,4 +1,5 @@
-//! Starts the agent on a host with a single shell line. The line finds the agent or receives it, and becomes it.
+//! Starts the agent on a host with a one-line shell script that finds or receives the agent and
+//! then executes it.
 
 mod script;
 
@@ -17,28 +18,30 @@ use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
 
-/// The prefix of lines for this program. Everything else that a login shell prints is ignored.
+/// Marks the output lines meant for the controller. Anything else that a login shell prints is
+/// ignored.
 pub(crate) const MARK: &str = "ENGINE-AGENT ";
-/// The time limit of the login shell, `sudo` and its PAM modules.
-const PATIENCE: Duration = Duration::from_secs(120);
-/// The time limit for a login shell to come to the first word of the line that it was given. A profile that waits for an answer never does.
-const BEGINNING: Duration = Duration::from_secs(20);
-/// What the line says first.
+/// The timeout for the login shell, `sudo` and its PAM modules.
+const START_TIMEOUT: Duration = Duration::from_secs(120);
+/// The timeout for a login shell to start running the script. It never does if its profile waits
+/// for input.
+const LOGIN_SHELL_TIMEOUT: Duration = Duration::from_secs(20);
+/// The script's first message.
 const BEGUN: &str = "begun";
-/// The agent travels in pieces of this size.
+/// The agent is uploaded in chunks of this size.
 const PIECE: usize = 1 << 20;
 
-/// The streams of an agent that runs.
+/// The streams of a running agent.
 pub(crate) struct Started {
     pub(crate) stdin: Box<dyn AsyncWrite + Send + Unpin>,
     pub(crate) stdout: Box<dyn AsyncRead + Send + Unpin>,
     pub(crate) said: Tail,
     pub(crate) ending: Ending,
-    /// What it gets if it is a core agent and asks for the full one.
+    /// The full agent, to send if a core agent requests it.
     pub(crate) full: Option<Arc<Executable>>,
 }
 
-/// Ends the summary of the error that the user has no folder from which programs run.
+/// The suffix of the error summary if the user has no directory that allows execution.
 pub(crate) const NO_FOLDER: &str = " has no folder for the agent";
 
 /// Starts the agent over a transport, as the login user or another. `claim` is the lock for a run that changes hosts.
@@ -57,19 +60,21 @@ pub(crate) async fn start(
         return Ok(Started { stdin, stdout, said: Tail::follow(stderr, TAIL), ending, full: None });
     }
     if let (Transport::Socket(path), None) = (transport, user) {
-        return answering(host, path).await;
+        return connect_to_socket(host, path).await;
     }
     start_from(Place::Home, host, transport, program, user, claim).await
 }
 
-/// Puts the agent where every user of the host may start it. `root` is how to become root, unless the login user is.
+/// Installs the agent where every user on the host can run it. `root` specifies how to become root,
+/// unless the login user is root.
 pub(crate) async fn share(host: &str, transport: &Transport, program: &Program, root: Option<&Become>) -> Result<()> {
-    // It has nothing to do, and ends as soon as nobody speaks to it.
+    // The agent has no work to do and exits as soon as it is dropped.
     start_from(Place::Shared, host, transport, program, root, None).await.map(drop)
 }
 
-/// Runs the bootstrap script, which finds or uploads the agent at `place`, and returns the running agent. Retries with a terminal, another
-/// compression, another agent or another folder where that may help.
+/// Runs the bootstrap script, which finds or uploads the agent at `place`, and returns the running
+/// agent. Retries with a terminal, or with another compression, agent or directory, if that may
+/// help.
 async fn start_from(
     mut place: Place,
     host: &str,
@@ -89,7 +94,7 @@ async fn start_from(
         let wants_terminal = |error: &Diagnostic| escalation.as_ref().is_some_and(|escalation| escalation.wants_terminal(error));
         match receive(host, transport.start(host, &line).await?, program, escalation.clone(), transport.silence()).await {
             Err(error) if wants_terminal(&error) => terminal = true,
-            // What was looked for and found is offered with the next line, once.
+            // Retry once with the agent that was found for this platform.
             Ok(Received::Foreign(uname)) if !foreign => {
                 program.find(host, &uname)?;
                 foreign = true;
@@ -97,7 +102,7 @@ async fn start_from(
             received => match received?.or_without(&mut forms) {
                 Ok(Some(started)) => return Ok(started),
                 Ok(None) => {}
-                // There may be no room for this user at home, whatever the disk has.
+                // The user may have no room in the home directory, even if the disk has free space.
                 Err(_) if place == Place::Home => (forms, place) = (all.clone(), Place::Elsewhere),
                 Err(error) => return Err(error),
             },
@@ -105,18 +110,18 @@ async fn start_from(
     }
 }
 
-/// The result of a start.
+/// The outcome of one attempt to start the agent.
 enum Received {
     Started(Started),
-    /// The agent did not arrive intact in this form.
+    /// The agent arrived corrupted in this compression format.
     Broken(Form, Box<Diagnostic>),
-    /// No agent at hand fits the host, which `uname -sm` calls so.
+    /// No loaded agent matches the host. Holds the output of `uname -sm`.
     Foreign(String),
 }
 
 impl Received {
-    /// Returns the running agent, or `None` to retry after removing from `forms` the compression that arrived broken: the host's
-    /// decompressor may be another program of the same name.
+    /// Returns the running agent, or `None` to retry after removing the failed compression format
+    /// from `forms`: the host's decompressor may be an unrelated program with the same name.
     fn or_without(self, forms: &mut Vec<Form>) -> Result<Option<Started>> {
         match self {
             Received::Started(started) => Ok(Some(started)),
@@ -130,8 +135,8 @@ impl Received {
     }
 }
 
-/// Connects to the agent that listens at a socket.
-async fn answering(host: &str, path: &Path) -> Result<Started> {
+/// Connects to an agent that listens on a Unix socket.
+async fn connect_to_socket(host: &str, path: &Path) -> Result<Started> {
     let stream = UnixStream::connect(path).await.map_err(|e| {
         let error = Diagnostic::new(Kind::Unreachable, format!("no agent answers for {host} at {}", path.display()));
         Box::new(error.note(e.to_string()).hint("a systemd socket with `Accept=yes` starts `engine agent` there"))
@@ -141,7 +146,8 @@ async fn answering(host: &str, path: &Path) -> Result<Started> {
     Ok(Started { stdin: Box::new(stdin), stdout: Box::new(BufReader::new(stdout)), said, ending: Box::pin(async { 0 }), full: None })
 }
 
-/// Talks to the script until the agent runs in its place. `silence` ends when the host is gone without any output.
+/// Drives the bootstrap script until it has executed the agent. `silence` completes if the host
+/// stops responding.
 async fn receive(
     host: &str,
     channel: Channel,
@@ -177,7 +183,7 @@ async fn receive(
     }
     let Some(machine) = answer.strip_prefix("have ") else {
         start.said.end().await;
-        let error = Box::new(refusal(host, &answer, &start.said));
+        let error = Box::new(script_error(host, &answer, &start.said));
         return match sent {
             Some(form) if answer == "broken" => Ok(Received::Broken(form, error)),
             _ => Err(error),
@@ -188,7 +194,7 @@ async fn receive(
     Ok(Received::Started(Started { stdin, stdout: Box::new(start.stdout), said: start.said, ending, full }))
 }
 
-/// A script that runs on a host.
+/// A bootstrap script that is running on a host.
 struct Start<'a> {
     host: &'a str,
     stdout: BufReader<Box<dyn AsyncRead + Send + Unpin>>,
@@ -196,13 +202,14 @@ struct Start<'a> {
     noise: Vec<String>,
     escalation: Option<Escalation>,
     ending: Option<Ending>,
-    /// True once the login shell has come to the line, or was waited for.
+    /// True once the login shell has started running the script.
     begun: bool,
 }
 
 impl Start<'_> {
-    /// Sends the agent, and returns what the script then says. The script asks for each piece: sshd would otherwise buffer what is not
-    /// unpacked yet, and copy this buffer for every packet.
+    /// Uploads the agent and returns the script's next message. The script requests each chunk;
+    /// otherwise sshd would buffer the data not yet decompressed, and copy that buffer for every
+    /// packet.
     async fn send(&mut self, stdin: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> Result<String> {
         for piece in bytes.chunks(PIECE).chain([&[][..]]) {
             write_chunk(stdin, piece).await;
@@ -214,17 +221,17 @@ impl Start<'_> {
         self.answer(stdin).await
     }
 
-    /// Why the line that the login shell was given has not begun.
+    /// Returns the error for a login shell that never started running the script.
     fn not_begun(&mut self) -> Diagnostic {
         let error = Diagnostic::new(Kind::Unreachable, format!("the login shell on {} does not get to run commands", self.host));
         let error = self.said.last_lines().into_iter().chain(self.noise.drain(..)).fold(error, Diagnostic::note);
-        error.note(format!("waited for {} seconds", BEGINNING.as_secs())).hint(
+        error.note(format!("waited for {} seconds", LOGIN_SHELL_TIMEOUT.as_secs())).hint(
             "something in ~/.bashrc, ~/.profile, ~/.ssh/rc or another startup file of the user waits for an answer or does not end: \
              let it do so only at a terminal",
         )
     }
 
-    /// Reads the next message of the script. Passwords are entered on the way.
+    /// Reads the script's next message, answering any password prompts.
     async fn answer(&mut self, stdin: &mut (impl AsyncWrite + Unpin)) -> Result<String> {
         loop {
             match self.next(stdin).await? {
@@ -238,7 +245,7 @@ impl Start<'_> {
     /// Reads the script's next marked line, answering password prompts; `None` at the end of its output. Fails on a timeout.
     async fn next(&mut self, stdin: &mut (impl AsyncWrite + Unpin)) -> Result<Option<String>> {
         let said = self.said.clone();
-        let patience = if self.begun { PATIENCE } else { BEGINNING };
+        let patience = if self.begun { START_TIMEOUT } else { LOGIN_SHELL_TIMEOUT };
         {
             let mut marked = pin!(marked(&mut self.stdout, &mut self.noise));
             let mut deadline = pin!(tokio::time::sleep(patience));
@@ -254,7 +261,7 @@ impl Start<'_> {
             return Err(Box::new(self.not_begun()));
         }
         let error =
-            Diagnostic::new(Kind::Unreachable, format!("{} did not start the agent within {} seconds", self.host, PATIENCE.as_secs()));
+            Diagnostic::new(Kind::Unreachable, format!("{} did not start the agent within {} seconds", self.host, START_TIMEOUT.as_secs()));
         Err(Box::new(said.last_lines().into_iter().fold(error, Diagnostic::note)))
     }
 
@@ -294,12 +301,12 @@ async fn write_chunk(stdin: &mut (impl AsyncWrite + Unpin), piece: &[u8]) {
     .await;
 }
 
-/// Reads up to the next line that begins with `MARK` and returns it without that; `None` at the end. Keeps up to five other lines in
-/// `noise`.
+/// Returns the next line that starts with `MARK`, without that prefix; `None` at end of input.
+/// Collects up to five other lines in `noise`.
 async fn marked(from: &mut BufReader<impl AsyncRead + Unpin>, noise: &mut Vec<String>) -> Option<String> {
     loop {
         let mut line = Vec::new();
-        // Limits the length of a line, so that a host cannot fill the memory.
+        // Limit the line length, so that a host cannot exhaust the controller's memory.
         let length = from.take(64 << 10).read_until(b'\n', &mut line).await.ok()?;
         if length == 0 {
             return None;
@@ -313,8 +320,8 @@ async fn marked(from: &mut BufReader<impl AsyncRead + Unpin>, noise: &mut Vec<St
     }
 }
 
-/// The error with which the script gives up.
-fn refusal(host: &str, answer: &str, said: &Tail) -> Diagnostic {
+/// Converts the script's failure message to an error.
+fn script_error(host: &str, answer: &str, said: &Tail) -> Diagnostic {
     let error = match answer {
         "nowhere" => Diagnostic::new(Kind::Unreachable, format!("{host}{NO_FOLDER}"))
             .note("tried the user's cache folder, `ansible_remote_tmp`, /var/tmp, /tmp and /dev/shm: each is missing, full, mounted `noexec` or another's")

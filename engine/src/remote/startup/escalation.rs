@@ -1,13 +1,15 @@
-//! Becoming another user on a host: the line for `sudo`, `su` or `doas`, their prompts and refusals.
+//! Privilege escalation: builds the `sudo`, `su` or `doas` command, and handles its prompts and
+//! errors.
 
 use crate::error::{Diagnostic, Kind, Result};
 use crate::transport::{Become, Tail, quote, refuse_user, split_args};
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 
-/// The prompt that sudo is told to show.
+/// The custom prompt passed to sudo.
 const PROMPT: &str = "[engine asks for the sudo password]";
 
-/// What the script says where there is no such user: programs say it in words of their own make and language.
+/// The script's message if the user does not exist. The tools' own messages vary by implementation
+/// and locale.
 pub(crate) const NOBODY: &str = "nobody";
 
 /// How to become a user.
@@ -19,9 +21,9 @@ pub(crate) struct Escalation {
     words: Vec<String>,
     password: Option<String>,
     given: usize,
-    /// True if a login shell reads the line once more.
+    /// True if a login shell parses the command line a second time.
     read_again: bool,
-    /// True if the program gets a terminal, which it may want without using it.
+    /// True if the command gets a pseudo-terminal, which sudo may require without using it.
     terminal: bool,
 }
 
@@ -81,7 +83,7 @@ impl Escalation {
 
     /// Returns the shell line of `wrap`, after a check that the user exists; if not, it prints `mark` followed by `NOBODY` and exits.
     pub(crate) fn wrap_known(&self, script: &str, mark: &str) -> String {
-        // sudo takes numbers after `#`, which are no names.
+        // sudo accepts `#UID`, which is not a user name.
         if self.user.starts_with('#') {
             return self.wrap(script);
         }
@@ -92,14 +94,14 @@ impl Escalation {
 
     /// Returns the shell line that runs `script` as the `become` user, or directly if the login user is that user already.
     pub(crate) fn wrap(&self, script: &str) -> String {
-        // su hands its line to the user's login shell, which may be any.
+        // su passes the command to the user's login shell, which may not be POSIX.
         let script = match self.method {
             Method::Su => format!("sh -c {}", quote(script)),
             _ if self.read_again => octal_escaped_eval(script),
             _ => script.to_owned(),
         };
         let words: Vec<String> = self.words.iter().map(|word| quote(word)).collect();
-        // The prompt of su is looked at, so it has to be in English.
+        // su's prompt is matched as text, so it must be in English.
         let english = if self.method == Method::Su && self.password.is_some() { "env LC_ALL=C " } else { "" };
         let user = quote(&self.user);
         let line = format!("exec {english}{} \"$b\"", words.join(" "));
@@ -112,12 +114,12 @@ impl Escalation {
         self.words.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
     }
 
-    /// Returns true if there is a password to give.
+    /// Returns true if a password is configured.
     pub(crate) fn has_password(&self) -> bool {
         self.password.is_some()
     }
 
-    /// What the program writes when it wants a password.
+    /// Returns the text that identifies a password prompt.
     fn prompt(&self) -> &'static str {
         if self.method == Method::Sudo { PROMPT } else { "assword:" }
     }
@@ -162,7 +164,7 @@ impl Escalation {
         error.note(format!("{name} ended with exit code {code}"))
     }
 
-    /// The error that there is no such user.
+    /// Returns the error for a user that does not exist.
     pub(crate) fn no_user(&self) -> Diagnostic {
         Diagnostic::new(Kind::NoUser, format!("user `{}` does not exist on {}", self.user, self.host))
             .hint("if a task makes it, that task has to come first")
@@ -186,7 +188,8 @@ impl Escalation {
     }
 }
 
-/// Returns true if sudo starts a shell of the user for this flag, which reads its line once more.
+/// Returns true if this flag makes sudo start the user's shell, which parses the command line
+/// again.
 fn starts_shell(flag: &str) -> bool {
     let short = flag.strip_prefix('-').filter(|rest| !rest.starts_with('-'));
     matches!(flag, "--login" | "--shell") || short.is_some_and(|letters| letters.contains(['i', 's']))
@@ -218,7 +221,7 @@ impl Method {
     }
 }
 
-/// A password to be written.
+/// A password to send in response to a prompt.
 pub(crate) struct Prompted(String);
 
 impl Prompted {
@@ -229,10 +232,11 @@ impl Prompted {
     }
 }
 
-/// Waits until `sudo` or `su` prompts for a password on stderr, and returns the password to write. Never returns if `escalation` is `None`.
+/// Waits until `sudo` or `su` prompts for a password on stderr, and returns the password to write.
+/// Never returns if `escalation` is `None`.
 ///
 /// # Errors
-/// It asks though there is no password, or asks again.
+/// No password is configured, or the prompt appears a second time.
 pub(crate) async fn prompted(escalation: Option<&mut Escalation>, said: &Tail) -> Result<Prompted> {
     let Some(escalation) = escalation else { return std::future::pending().await };
     said.said(escalation.prompt(), escalation.given + 1).await;
@@ -274,7 +278,7 @@ mod tests {
         let script = "v='it is'; echo \"$v $(echo `echo 5`) a\\\\b\" \n echo more";
         let out = |line: &str| std::process::Command::new("sh").args(["-c", line]).output().unwrap().stdout;
         let plain = out(script);
-        // What sudo hands to the shell: all signs with a backslash, but letters, digits, `_`, `-` and `$`.
+        // Mimic sudo, which backslash-escapes everything except letters, digits, `_`, `-` and `$`.
         let escaped: String = octal_escaped_eval(script)
             .chars()
             .flat_map(|c| (!c.is_alphanumeric() && !"_-$".contains(c)).then_some('\\').into_iter().chain([c]))
@@ -315,7 +319,8 @@ mod tests {
         ];
         for (said, code, summary) in table {
             let error = Escalation::new("web", &become_user("sudo", None)).unwrap().refused(said, vec![], code);
-            // The host answers: only its tasks fail, so that `rescue` and `ignore_errors` count.
+            // The host is reachable, so only its tasks fail, and `rescue` and `ignore_errors`
+            // apply.
             let kind = if summary.starts_with("user") { Kind::NoUser } else { Kind::Failed };
             assert_eq!((error.summary.as_str(), error.kind), (summary, kind));
         }

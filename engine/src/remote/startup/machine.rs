@@ -1,19 +1,21 @@
-//! Kinds of machines that agents are built for, by what `uname` calls them.
+//! The platforms that agents are built for, identified by `uname`.
 
 use std::env::consts::{ARCH, OS};
 
-/// A system on a processor.
+/// An operating system and CPU architecture.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Machine {
-    /// Its name in the names of files: `engine-agent-aarch64`.
+    /// The suffix in file names, as in `engine-agent-aarch64`.
     pub(crate) name: &'static str,
-    /// What `uname -s` says.
+    /// The output of `uname -s`.
     system: &'static str,
-    /// What `uname -m` says. The kernel decides: one of 64 bits runs a static agent of 64 bits, whatever else is installed there.
+    /// The possible outputs of `uname -m`. Only the kernel matters: a 64-bit kernel runs a static
+    /// 64-bit agent regardless of the userland.
     processors: &'static [&'static str],
-    /// Its name for Rust.
+    /// The Rust target triple.
     pub(crate) target: &'static str,
-    /// The package of Debian with a C compiler for it, without `gcc-`; it is also the prefix of the compiler's name.
+    /// The Debian package of the C cross-compiler, without `gcc-`. It is also the prefix of the
+    /// compiler's name.
     pub(crate) compiler: &'static str,
 }
 
@@ -21,28 +23,28 @@ const fn linux(name: &'static str, processors: &'static [&'static str], target: 
     Machine { name, system: "Linux", processors, target, compiler }
 }
 
-/// All that agents are published for.
+/// All platforms that agents are published for.
 pub(crate) static MACHINES: [Machine; 5] = [
     linux("x86_64", &["x86_64"], "x86_64-unknown-linux-gnu", "x86-64-linux-gnu"),
     linux("aarch64", &["aarch64"], "aarch64-unknown-linux-gnu", "aarch64-linux-gnu"),
-    // An ARM processor of 64 bits calls itself `armv8l` where it is told to run programs of 32 bits only.
+    // A 64-bit ARM processor reports `armv8l` when restricted to 32-bit programs.
     linux("armv7", &["armv7l", "armv8l"], "armv7-unknown-linux-gnueabihf", "arm-linux-gnueabihf"),
     linux("i686", &["i686", "i586", "i486", "i386"], "i686-unknown-linux-gnu", "i686-linux-gnu"),
     linux("riscv64", &["riscv64"], "riscv64gc-unknown-linux-gnu", "riscv64-linux-gnu"),
 ];
 
-/// This program's own, where none of those above is.
+/// The controller's platform, if it is not listed above.
 static OTHER: Machine = Machine {
     name: ARCH,
     system: if cfg!(target_os = "macos") { "Darwin" } else { "Linux" },
-    // Apple says `arm64`.
+    // macOS reports `arm64`.
     processors: if cfg!(all(target_os = "macos", target_arch = "aarch64")) { &["arm64"] } else { &[ARCH] },
     target: "",
     compiler: "",
 };
 
 impl Machine {
-    /// What this program runs on.
+    /// Returns the platform that this program runs on.
     pub(crate) fn own() -> &'static Machine {
         let name = match ARCH {
             "x86" => "i686",
@@ -57,7 +59,7 @@ impl Machine {
         MACHINES.iter().find(|machine| machine.names().any(|name| name == uname))
     }
 
-    /// Returns every output of `uname -sm` that stands for this machine.
+    /// Returns every output of `uname -sm` that identifies this platform.
     pub(crate) fn names(&self) -> impl Iterator<Item = String> {
         self.processors.iter().map(|processor| format!("{} {processor}", self.system))
     }

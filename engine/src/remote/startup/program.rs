@@ -1,4 +1,4 @@
-//! This program as hosts see it: the agents that it can send, by the machines that they are built for.
+//! The agents that this program can send to hosts, by platform.
 
 use crate::error::{Diagnostic, Kind, Result};
 use crate::remote::startup::executable::{Executable, Identity};
@@ -9,23 +9,24 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// The environment variable that names a folder with agents for other machines.
-const FOLDER: &str = "ENGINE_AGENTS";
+/// The environment variable that names a directory with agents for other platforms.
+const AGENTS_DIR_VARIABLE: &str = "ENGINE_AGENTS";
 
 /// Identifies the sources of the agents that belong to this program; see `build.rs`.
 const AGENT_BUILD_ID: &str = env!("ENGINE_AGENT_BUILD_ID");
 
-/// An executable `engine`, with agents for hosts.
+/// An `engine` executable and its agents.
 pub(crate) struct Program {
     /// Its path, for messages and for ssh.
     pub(crate) path: PathBuf,
-    /// What to open and start: for the running program the kernel's own link, which holds even if the file is replaced.
+    /// The path to open and execute. For the running program this is `/proc/self/exe`, which stays
+    /// valid if the file is replaced.
     pub(crate) file: PathBuf,
-    /// Those at hand. What lies in a folder comes to them when a host needs it.
+    /// The loaded agents. Agents in `folders` are added when a host needs them.
     agents: Mutex<Vec<Arc<Executable>>>,
-    /// Where others are looked for.
+    /// The directories to search for other agents.
     folders: Vec<PathBuf>,
-    /// Where hosts are to keep it, if their home folders cannot.
+    /// Each host's fallback directory for the agent, if its home directory is unusable.
     places: Mutex<HashMap<String, String>>,
 }
 
@@ -34,7 +35,7 @@ impl Program {
     pub(crate) fn own() -> Program {
         let path = std::env::current_exe().unwrap_or_else(|_| PathBuf::from("engine"));
         let file = if cfg!(target_os = "linux") { PathBuf::from("/proc/self/exe") } else { path.clone() };
-        let named = std::env::var_os(FOLDER).filter(|folder| !folder.is_empty()).map(PathBuf::from);
+        let named = std::env::var_os(AGENTS_DIR_VARIABLE).filter(|folder| !folder.is_empty()).map(PathBuf::from);
         let folders: Vec<PathBuf> = named.into_iter().chain(path.parent().map(Path::to_owned)).collect();
         let agents = Executable::carried().into_iter().map(Arc::new).collect();
         Program { path, file, agents: Mutex::new(agents), folders, places: Mutex::default() }
@@ -85,8 +86,9 @@ impl Program {
         }
     }
 
-    /// Sets the folder (`ansible_remote_tmp`) in which a host keeps the agent if its user's home cannot. The folder becomes part of a shell
-    /// line, so it is ignored unless it starts with `/`, `~/` or `$HOME/` and has no other special characters.
+    /// Sets the directory (`ansible_remote_tmp`) in which a host stores the agent if its user's
+    /// home is unusable. The path becomes part of a shell command, so it is ignored unless it
+    /// starts with `/`, `~/` or `$HOME/` and has no other special characters.
     pub(crate) fn place(&self, host: &str, folder: &str) {
         let folder = folder.strip_prefix("~/").map_or_else(|| folder.to_owned(), |inner| format!("$HOME/{inner}"));
         let plain = |path: &str| path.chars().all(|sign| sign.is_alphanumeric() || "/._-+@%,: ".contains(sign));
@@ -95,12 +97,12 @@ impl Program {
         }
     }
 
-    /// Returns the fallback folder for the agent that `place` set for a host, if any.
+    /// Returns the fallback directory that `place` set for a host, if any.
     pub(crate) fn place_on(&self, host: &str) -> Option<String> {
         self.places.lock().unwrap_or_else(PoisonError::into_inner).get(host).cloned()
     }
 
-    /// The agents at hand, each with its identity.
+    /// Returns the loaded agents with their identities.
     pub(crate) async fn agents(&self) -> Result<Vec<(Arc<Executable>, Identity)>> {
         let agents = self.loaded().clone();
         let mut known = Vec::new();
@@ -111,8 +113,8 @@ impl Program {
         Ok(known)
     }
 
-    /// Finds the agent file for a host whose `uname -sm` fits no loaded agent, and adds it to the loaded ones. Fails as unreachable if
-    /// there is none.
+    /// Finds and loads the agent file for a host whose `uname -sm` matches no loaded agent. Fails
+    /// as unreachable if there is none.
     pub(crate) fn find(&self, host: &str, uname: &str) -> Result<()> {
         let Some(machine) = Machine::of(uname) else {
             let error = Diagnostic::new(Kind::Unreachable, format!("{host} is a `{uname}` machine, for which there is no agent"));
@@ -122,7 +124,7 @@ impl Program {
         let found = self.folders.iter().map(|folder| folder.join(&name)).find(|path| path.is_file());
         let Some(path) = found else { return Err(Box::new(self.missing_agent_error(host, uname, machine, &name))) };
         let mut agents = self.loaded();
-        // Many hosts may have asked for it at the same time.
+        // Another host may have loaded it concurrently.
         if !agents.iter().any(|agent| agent.machine == machine) {
             agents.push(Arc::new(Executable::in_folder(&path, &core_name(machine), machine, Path::is_file)));
         }
@@ -143,7 +145,7 @@ impl Program {
             ))
     }
 
-    /// Lists the folders that are searched for agents, for a message.
+    /// Lists the directories that are searched for agents, for an error message.
     fn places(&self) -> String {
         let places: Vec<String> = self.folders.iter().map(|folder| folder.display().to_string()).collect();
         places.join(" and ")

@@ -1,40 +1,41 @@
-//! Compresses content on its way to other machines where that gets it there sooner.
+//! Compresses content for remote hosts if that speeds up the transfer.
 
 use modules::wire::{self, PIECE};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-/// After a piece that compression made no smaller, so many go as they are: what follows is likely of the same kind.
-const LEFT_ALONE: usize = 60;
+/// The number of chunks sent uncompressed after an incompressible chunk, since the following data
+/// is probably similar.
+const CHUNKS_TO_SKIP: usize = 60;
 
-/// The least that tells how fast a link is: less is gone at once, into buffers.
-const TELLING: usize = PIECE / 4;
+/// The smallest write that measures link speed. Smaller writes are absorbed by buffers.
+const MIN_MEASURED_BYTES: usize = PIECE / 4;
 
-/// What is known of the link to a host.
+/// Speed estimates for the link to a host.
 #[derive(Debug)]
 pub(in crate::remote) struct Link {
-    /// True if it stays on this machine.
+    /// True if the host is the controller.
     pub(in crate::remote) here: bool,
     sending: Pace,
     compressing: Pace,
 }
 
-/// How long something takes lately: nanoseconds for a piece, 0 while nobody knows.
+/// A moving average of nanoseconds per chunk; 0 until the first measurement.
 #[derive(Debug, Default)]
 struct Pace(AtomicU64);
 
 impl Pace {
-    /// Adds a measurement to the moving average of the time per piece.
+    /// Adds a measurement to the moving average.
     fn note(&self, bytes: usize, took: Duration) {
         let piece = (took.as_nanos() as u64).saturating_mul(PIECE as u64) / bytes as u64;
         let before = self.0.load(Ordering::Relaxed);
-        // One that took long says little: others run beside it.
+        // Smooth out slow outliers caused by concurrent work.
         let smoothed = if before == 0 { piece } else { before - before / 4 + piece / 4 };
         self.0.store(smoothed.max(1), Ordering::Relaxed);
     }
 
-    /// Returns the average nanoseconds per piece, or `None` before the first measurement.
+    /// Returns the average nanoseconds per chunk, or `None` before the first measurement.
     fn of_piece(&self) -> Option<u64> {
         Some(self.0.load(Ordering::Relaxed)).filter(|nanoseconds| *nanoseconds > 0)
     }
@@ -47,19 +48,20 @@ impl Link {
 
     /// Records that sending `bytes` took this long, to estimate the link's speed. Small writes are ignored.
     pub(in crate::remote) fn sent(&self, bytes: usize, took: Duration) {
-        if bytes >= TELLING {
+        if bytes >= MIN_MEASURED_BYTES {
             self.sending.note(bytes, took);
         }
     }
 
-    /// Returns true if to compress takes less than half as long as to send: ssh needs the processors, too.
+    /// Returns true if compressing takes at most half as long as sending. The margin leaves CPU
+    /// time for ssh.
     fn is_slow(&self) -> bool {
         let known = self.sending.of_piece().zip(self.compressing.of_piece());
         !self.here && known.is_none_or(|(sending, compressing)| compressing * 2 <= sending)
     }
 }
 
-/// Compresses the pieces of one content.
+/// Compresses the chunks of one blob.
 #[derive(Debug)]
 pub(in crate::remote) struct Compression {
     link: Arc<Link>,
@@ -71,9 +73,10 @@ impl Compression {
         Compression { link, left_alone: 0 }
     }
 
-    /// Returns the size of the next piece. Each host has a few in memory, so they are large only where they will shrink.
+    /// Returns the size of the next chunk. Each host has a few in memory, so they are only large if
+    /// they will be compressed.
     pub(in crate::remote) fn piece(&self) -> usize {
-        if self.left_alone == 0 && self.link.is_slow() { PIECE } else { TELLING }
+        if self.left_alone == 0 && self.link.is_slow() { PIECE } else { MIN_MEASURED_BYTES }
     }
 
     /// Returns the frame to send: compressed if the link is slow and recent frames shrank, else unchanged.
@@ -88,7 +91,7 @@ impl Compression {
         let (size, begun) = (frame.len(), Instant::now());
         let compressed = wire::compressed(frame);
         if compressed.len() == size {
-            self.left_alone = LEFT_ALONE;
+            self.left_alone = CHUNKS_TO_SKIP;
         } else {
             self.link.compressing.note(size, begun.elapsed());
         }
@@ -124,7 +127,7 @@ mod tests {
         let noise = (0..PIECE as u64 / 8).flat_map(|n| n.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_pow(3).to_le_bytes());
         compression.frame(noise.collect());
         let size = frame().len();
-        let first = (0..=LEFT_ALONE).position(|_| compression.frame(frame()).len() < size);
-        assert_eq!(first, Some(LEFT_ALONE));
+        let first = (0..=CHUNKS_TO_SKIP).position(|_| compression.frame(frame()).len() < size);
+        assert_eq!(first, Some(CHUNKS_TO_SKIP));
     }
 }

@@ -1,4 +1,4 @@
-//! File content that agents may ask for, by hash.
+//! A store of file content that agents can request by hash.
 
 use crate::error::{Diagnostic, Kind, Result};
 use crate::source::Unchanged;
@@ -11,21 +11,21 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// File content that agents may ask for, by its digest in hex. Shared by the whole run.
+/// File content that agents can request by its hex digest. Shared by the whole run.
 #[derive(Default)]
 pub struct Contents {
     kept: Mutex<HashMap<String, Kept>>,
-    /// What files and texts are called here that many hosts get: they are hashed once.
+    /// Cached hashes of files and strings, so that content sent to many hosts is hashed once.
     files: Unchanged<String>,
     texts: Mutex<VecDeque<(Arc<str>, String)>>,
 }
 
-/// So much of a file is hashed at a time; for each host, this may be going on at once.
-const HASHED: usize = 64 << 10;
-/// So many texts are told apart from new ones without hashing.
-const TEXTS: usize = 8;
+/// The buffer size for hashing a file. Every host may be hashing one at the same time.
+const HASH_BUFFER_BYTES: usize = 64 << 10;
+/// The number of recent strings whose hashes are cached.
+const MAX_CACHED_TEXTS: usize = 8;
 
-/// Where content is.
+/// Where content is stored.
 #[derive(Clone)]
 enum Kept {
     Memory(Arc<Vec<u8>>),
@@ -33,14 +33,14 @@ enum Kept {
 }
 
 impl Contents {
-    /// Keeps bytes and returns their hash.
+    /// Stores bytes and returns their hash.
     pub fn keep(&self, bytes: Vec<u8>) -> String {
         let hash = digest::content(&bytes);
         self.lock().entry(hash.clone()).or_insert_with(|| Kept::Memory(Arc::new(bytes)));
         hash
     }
-    /// Stores a shared text and returns its hash, like `keep`. The hashes of the latest texts are cached, since many hosts get the same
-    /// one.
+    /// Like `keep`, for a shared string. The hashes of recent strings are cached, since many hosts
+    /// receive the same one.
     pub fn keep_text(&self, text: &Arc<str>) -> String {
         let texts = || self.texts.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, hash)) = texts().iter().find(|(known, _)| Arc::ptr_eq(known, text)) {
@@ -49,38 +49,39 @@ impl Contents {
         let hash = self.keep(byte_text::restored(text));
         let mut texts = texts();
         texts.push_front((text.clone(), hash.clone()));
-        texts.truncate(TEXTS);
+        texts.truncate(MAX_CACHED_TEXTS);
         hash
     }
-    /// Keeps a file of the controller by its path, read again when asked for, and returns its hash.
+    /// Registers a file on the controller and returns its hash. The file is read again on request.
     ///
     /// # Errors
-    /// Kind `Input` when it cannot be read.
+    /// Kind `Input` if the file cannot be read.
     pub fn keep_file(&self, path: &Path) -> Result<String> {
         let hash = self.files.of(path, || {
             let mut naming = Naming::default();
-            // Most files are small: room for more takes longer than to read them.
-            let room = |file: &File| file.metadata().map_or(HASHED, |found| (found.len() as usize + 1).clamp(1 << 10, HASHED));
+            // Most files are small, and allocating a large buffer would take longer than reading
+            // them.
+            let room = |file: &File| file.metadata().map_or(HASH_BUFFER_BYTES, |found| (found.len() as usize + 1).clamp(1 << 10, HASH_BUFFER_BYTES));
             let named = File::open(path).and_then(|file| io::copy(&mut io::BufReader::with_capacity(room(&file), file), &mut naming));
             named.map_err(|e| crate::source::unreadable(path, &e))?;
             Ok(naming.name())
         })?;
         crate::source::inputs::note(path, hash.clone());
-        // The file that was seen last is the likeliest to be there still.
+        // The most recently seen file is the most likely to still exist.
         let mut kept = self.lock();
         if !matches!(kept.get(&hash), Some(Kept::Memory(_))) {
             kept.insert(hash.clone(), Kept::File(path.to_owned()));
         }
         Ok(hash)
     }
-    /// Whether content is kept under a hash.
+    /// Returns whether content is stored under a hash.
     pub(crate) fn has(&self, hash: &str) -> bool {
         self.lock().contains_key(hash)
     }
-    /// The bytes under a hash.
+    /// Returns the content stored under a hash.
     ///
     /// # Errors
-    /// Kind `Input` when nothing is kept under it, or its file has changed since or cannot be read.
+    /// Kind `Input` if the hash is unknown, or its file has changed or cannot be read.
     pub fn bytes(&self, hash: &str) -> Result<Vec<u8>> {
         let mut bytes = Vec::new();
         let (_, mut reader) = self.reader(hash).map_err(|why| Box::new(Diagnostic::input(why)))?;
@@ -92,8 +93,8 @@ impl Contents {
         }
         Ok(bytes)
     }
-    /// Returns the size of the content under a hash and a reader for it. A file's content may have changed, which the agent notices by the
-    /// hash.
+    /// Returns the size of the content under a hash and a reader for it. A file may have changed
+    /// since, which the agent detects by its hash.
     pub(crate) fn reader(&self, hash: &str) -> Result<(u64, Box<dyn io::Read + Send>), String> {
         let kept = self.lock().get(hash).cloned().ok_or_else(|| format!("no content is kept under {hash}"))?;
         match kept {
@@ -104,8 +105,8 @@ impl Contents {
             },
         }
     }
-    /// Reads the contents under these hashes whole, for one batch. Omits those that are unreadable or exceed `SMALL`: the agent then asks
-    /// for them one by one.
+    /// Reads the contents under these hashes for one batch. Omits those that are unreadable or
+    /// exceed `SMALL`; the agent then requests them individually.
     pub(crate) fn small(&self, hashes: Vec<String>) -> Vec<SmallBlob> {
         let read = |hash: String| {
             let (_, reader) = self.reader(&hash).ok()?;
@@ -120,7 +121,7 @@ impl Contents {
     }
 }
 
-/// Reads shared bytes.
+/// A reader over shared bytes.
 struct Memory {
     bytes: Arc<Vec<u8>>,
     read: usize,
@@ -134,7 +135,7 @@ impl io::Read for Memory {
     }
 }
 
-/// Bytes in hex.
+/// Encodes bytes as hex.
 pub(crate) fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
@@ -175,7 +176,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let [one, other] = ["one", "other"].map(|name| dir.path().join(name));
         [&one, &other].into_iter().for_each(|path| std::fs::write(path, "same").unwrap());
-        // Long enough for the files to count as unchanged.
+        // Wait until the files are old enough for their hashes to be cached.
         std::thread::sleep(std::time::Duration::from_secs(3));
         let contents = Contents::default();
         [&one, &other].into_iter().for_each(|path| drop(contents.keep_file(path).unwrap()));

@@ -1,16 +1,16 @@
-//! A value made at most once at a time and shared by all who ask for it.
+//! A lazily created value that is shared by concurrent callers.
 
 use crate::error::{Diagnostic, Kind, Result};
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-type Making<T> = Shared<BoxFuture<'static, Result<T>>>;
+type Creation<T> = Shared<BoxFuture<'static, Result<T>>>;
 
-/// Room for a value that takes time to make and may die. All who ask while it is made get the same value or the same error;
-/// after an error, the next one to ask has it made again.
+/// A slot for a value that is slow to create and may become invalid. All callers during creation
+/// get the same value or error. After an error, the next caller tries again.
 pub(crate) struct SharedOnce<T> {
-    making: Mutex<Option<Making<T>>>,
+    making: Mutex<Option<Creation<T>>>,
 }
 
 impl<T> Default for SharedOnce<T> {
@@ -33,7 +33,8 @@ impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
                 }
                 Some(making) if making.peek().is_none() => making.clone(),
                 _ => {
-                    // A task of its own: who asked first may give up, and others still wait.
+                    // Spawn a task, because the first caller may be cancelled while others are
+                    // still waiting.
                     let task = tokio::spawn(make());
                     let made = task.map(|ended| {
                         ended.unwrap_or_else(|e| Err(Box::new(Diagnostic::new(Kind::System, "connecting broke off").note(e.to_string()))))
@@ -45,23 +46,24 @@ impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
         making.await
     }
 
-    /// Returns the value, waiting for it if it is being made. Returns `None` if it was never started or has failed.
+    /// Returns the value, waiting if it is being created. Returns `None` if creation was never
+    /// started or failed.
     pub(crate) async fn awaited(&self) -> Option<T> {
         let making = self.lock().clone();
         making?.await.ok()
     }
 
-    /// The value if it is there.
+    /// Returns the value if it is ready.
     pub(crate) fn present(&self) -> Option<T> {
         self.lock().as_ref()?.peek()?.as_ref().ok().cloned()
     }
 
-    /// Forgets the value.
+    /// Discards the value.
     pub(crate) fn clear(&self) {
         self.lock().take();
     }
 
-    fn lock(&self) -> MutexGuard<'_, Option<Making<T>>> {
+    fn lock(&self) -> MutexGuard<'_, Option<Creation<T>>> {
         self.making.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,4 +1,4 @@
-//! Where the output goes: standard output or error, and the log that `log_path` names.
+//! Writes output to stdout or stderr, and to the log file set by `log_path`.
 
 use crate::report::output::{print_painted, tell_painted};
 use crate::vars::lock;
@@ -7,7 +7,7 @@ use std::io::Write;
 use std::path::Path;
 use std::sync::Mutex;
 
-/// Writes lines, and keeps a log of them.
+/// Prints lines and optionally logs them.
 #[derive(Debug, Default)]
 pub struct Console {
     log: Option<Mutex<File>>,
@@ -43,7 +43,7 @@ impl Console {
         let Some(log) = self.log.as_ref().filter(|_| !text.is_empty()) else { return };
         let now = crate::template::local_time("%Y-%m-%d %H:%M:%S,%f");
         let to_milliseconds = &now[..now.len().saturating_sub(3)];
-        // Output goes on where a full disk takes no log.
+        // Keep printing even if the log cannot be written, as on a full disk.
         let _ =
             writeln!(lock(log), "{to_milliseconds} p={} u={} n=ansible {level}| {}", std::process::id(), self.user, strip_colours(text));
     }

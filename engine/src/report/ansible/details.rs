@@ -1,4 +1,4 @@
-//! Results below a host's line: which of their entries are told, as JSON or YAML.
+//! Selects the result fields to print after a host's status, and formats them as JSON or YAML.
 
 use super::Style;
 use crate::event::{Status, TaskName, TaskResult};
@@ -6,11 +6,11 @@ use crate::playbook::short_name;
 use modules::value::{Map, Value};
 use serde::Serialize;
 
-/// What `debug` has to say is its message or variable, and nothing else.
-const NOT_OF_DEBUG: [&str; 8] =
+/// Fields omitted for `debug`, which prints only its message or variable.
+const FIELDS_OMITTED_FOR_DEBUG: [&str; 8] =
     ["changed", "failed", "skipped", "skip_reason", "ansible_loop_var", "ansible_facts", "failed_when_result", "warnings"];
-/// Entries that are told elsewhere, or nowhere.
-const NEVER: [&str; 4] = ["failed", "results", "exception", "skipped"];
+/// Fields that are always omitted; some are printed elsewhere.
+const OMITTED_FIELDS: [&str; 4] = ["failed", "results", "exception", "skipped"];
 
 /// How results are laid out: Ansible's `result_indentation` and `result_yaml_line_width`.
 #[derive(Debug, Clone, Copy)]
@@ -27,7 +27,8 @@ impl Default for ResultLayout {
 }
 
 impl ResultLayout {
-    /// So many blanks a level, and lines of YAML that are folded after so many characters, or never.
+    /// Creates a layout with `indentation` spaces per level that folds YAML lines at `yaml_width`,
+    /// if set.
     pub fn new(indentation: usize, yaml_width: Option<usize>) -> ResultLayout {
         ResultLayout { indentation, yaml_width: yaml_width.unwrap_or(usize::MAX), diff_context: crate::plan::unified_diff::CONTEXT }
     }
@@ -44,7 +45,7 @@ pub(super) fn details(style: &Style, layout: ResultLayout, task: &TaskName, resu
     let module = short_name(&task.module);
     let failed = matches!(result.status, Status::Failed | Status::Unreachable);
     let debug = module == "debug";
-    // These always tell all they have to say.
+    // These modules print their results even without `-v`.
     let open = (debug || module == "assert" && !result.quiet) && result.status != Status::Skipped && !result.hidden;
     if !failed && !open && style.verbosity == 0 {
         return String::new();
@@ -61,10 +62,10 @@ pub(super) fn details(style: &Style, layout: ResultLayout, task: &TaskName, resu
         let message = map.get("msg").cloned().filter(|_| result.status != Status::Skipped);
         match message {
             Some(message) => map = Map::from_iter([("msg".into(), message)]),
-            None => NOT_OF_DEBUG.iter().for_each(|name| drop(map.shift_remove(*name))),
+            None => FIELDS_OMITTED_FOR_DEBUG.iter().for_each(|name| drop(map.shift_remove(*name))),
         }
     }
-    NEVER.iter().for_each(|name| drop(map.shift_remove(*name)));
+    OMITTED_FIELDS.iter().for_each(|name| drop(map.shift_remove(*name)));
     if style.verbosity < 3 {
         map.shift_remove("diff");
     }
@@ -74,7 +75,7 @@ pub(super) fn details(style: &Style, layout: ResultLayout, task: &TaskName, resu
 }
 
 impl Style {
-    /// A result in the wanted format; `spread` is JSON on several lines.
+    /// Formats a result as configured; `spread` selects multi-line JSON.
     fn result(&self, layout: ResultLayout, mut map: Map, spread: bool) -> String {
         if !self.yaml {
             let json = Value::from(map).to_json();
@@ -110,12 +111,12 @@ pub(super) fn sorted(json: &serde_json::Value) -> serde_json::Value {
     }
 }
 
-/// JSON with four spaces of indent.
+/// Formats JSON indented by four spaces.
 pub(in crate::report) fn four_spaces(json: &serde_json::Value) -> String {
     indented(json, 4)
 }
 
-/// JSON with so many spaces a level.
+/// Formats JSON indented by `spaces` per level.
 fn indented(json: &serde_json::Value, spaces: usize) -> String {
     let (mut out, indent) = (Vec::new(), " ".repeat(spaces));
     let format = serde_json::ser::PrettyFormatter::with_indent(indent.as_bytes());
@@ -125,7 +126,7 @@ fn indented(json: &serde_json::Value, spaces: usize) -> String {
     String::from_utf8_lossy(&out).into_owned()
 }
 
-/// JSON on one line with blanks after commas and colons, keys sorted.
+/// Formats JSON on one line, with sorted keys and a space after commas and colons.
 pub(in crate::report) fn one_line(json: &serde_json::Value) -> String {
     use serde_json::Value as J;
     match json {
@@ -140,7 +141,8 @@ pub(in crate::report) fn one_line(json: &serde_json::Value) -> String {
     }
 }
 
-/// Formats JSON on one line with sorted keys, as `set_stats` data is printed: indented by one blank a level, with the newlines removed.
+/// Formats JSON on one line with sorted keys, as `set_stats` data is printed: indented by one space
+/// per level, with the newlines removed.
 pub(super) fn narrow(json: &serde_json::Value) -> String {
     indented(&sorted(json), 1).replace('\n', "")
 }
@@ -153,7 +155,7 @@ mod tests {
         TaskResult { value, ..TaskResult::plain(status, None) }
     }
 
-    fn told(style: &Style, module: &str, result: &TaskResult) -> String {
+    fn render_details(style: &Style, module: &str, result: &TaskResult) -> String {
         let name = TaskName {
             id: 1,
             name: "t".into(),
@@ -173,21 +175,21 @@ mod tests {
     fn some_actions_tell_all() {
         let holds = result(Status::Ok, Value::map([("msg", Value::str("it holds")), ("changed", false.into())]));
         let plain = Style::default();
-        assert_eq!(told(&plain, "ansible.builtin.assert", &holds), " => {\n    \"changed\": false,\n    \"msg\": \"it holds\"\n}");
-        assert_eq!(told(&plain, "assert", &TaskResult { quiet: true, ..holds.clone() }), "");
-        assert_eq!(told(&plain, "command", &holds), "");
-        assert_eq!(told(&plain, "debug", &holds), " => {\n    \"msg\": \"it holds\"\n}");
+        assert_eq!(render_details(&plain, "ansible.builtin.assert", &holds), " => {\n    \"changed\": false,\n    \"msg\": \"it holds\"\n}");
+        assert_eq!(render_details(&plain, "assert", &TaskResult { quiet: true, ..holds.clone() }), "");
+        assert_eq!(render_details(&plain, "command", &holds), "");
+        assert_eq!(render_details(&plain, "debug", &holds), " => {\n    \"msg\": \"it holds\"\n}");
         let variable = result(Status::Ok, Value::map([("item", Value::Int(1)), ("changed", false.into())]));
-        assert_eq!(told(&plain, "debug", &variable), " => {\n    \"item\": 1\n}");
+        assert_eq!(render_details(&plain, "debug", &variable), " => {\n    \"item\": 1\n}");
     }
 
     #[test]
     fn results_in_yaml() {
         let ran = result(Status::Failed, Value::map([("stdout", "a\nb".into()), ("stdout_lines", Value::list([])), ("rc", 1.into())]));
         let yaml = Style { yaml: true, ..Style::default() };
-        assert_eq!(told(&yaml, "command", &ran), " => \n    rc: 1\n    stdout: |-\n        a\n        b\n    stdout_lines: <omitted>");
+        assert_eq!(render_details(&yaml, "command", &ran), " => \n    rc: 1\n    stdout: |-\n        a\n        b\n    stdout_lines: <omitted>");
         let exact = Style { pretty: Some(false), ..yaml };
-        assert_eq!(told(&exact, "command", &ran), " => \n    rc: 1\n    stdout: 'a\n\n        b'\n    stdout_lines: []");
+        assert_eq!(render_details(&exact, "command", &ran), " => \n    rc: 1\n    stdout: 'a\n\n        b'\n    stdout_lines: []");
     }
 
     #[test]

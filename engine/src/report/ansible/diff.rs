@@ -1,4 +1,4 @@
-//! The `diff` of a result, as Ansible shows it: texts before and after, line by line.
+//! Renders a result's `diff` field as Ansible does.
 
 use super::details::four_spaces;
 use crate::event::TaskResult;
@@ -8,7 +8,7 @@ use crate::report::paint::Paint;
 use crate::report::plan::text::paint_line;
 use modules::value::Value;
 
-/// The diffs that a result carries, each ended by an empty line.
+/// Returns a result's rendered diffs, each followed by an empty line.
 pub(in crate::report) fn of_result(result: &TaskResult, paint: Paint, context_lines: usize) -> Vec<String> {
     let Some(diff) = result.value.get("diff") else { return Vec::new() };
     let one = || std::slice::from_ref(diff);

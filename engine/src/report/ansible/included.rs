@@ -1,4 +1,4 @@
-//! Included files and roles: they are told once all hosts of a step have included theirs.
+//! Collects included files and roles, to print them once all hosts have finished the step.
 
 use crate::event::{Status, TaskName, TaskResult};
 use crate::playbook::short_name;
@@ -6,15 +6,15 @@ use crate::report::legible::line;
 use indexmap::IndexMap;
 use modules::value::Value;
 
-/// A step, the file it includes, and for which item of a loop.
+/// A step ID, the included file, and the loop item.
 type Inclusion = (u32, String, String);
 
-/// Hosts that included the same file at one step, until another event comes.
+/// The hosts that included each file, held until the next event.
 #[derive(Default)]
 pub(super) struct IncludedFiles(IndexMap<Inclusion, Vec<String>>);
 
 impl IncludedFiles {
-    /// Remembers the files of a result.
+    /// Records the files that a result included.
     pub(super) fn add(&mut self, task: &TaskName, host: &str, result: &TaskResult) {
         for file in result.value.get("include").and_then(Value::as_list).unwrap_or_default() {
             let item = file.get("item").filter(|i| !matches!(i, Value::Null)).map(|i| format!(" => (item={})", line(&i.to_string())));
@@ -33,7 +33,7 @@ impl IncludedFiles {
     }
 }
 
-/// Returns true if a result tells which files were included.
+/// Returns true if a result lists included files.
 pub(super) fn includes(task: &TaskName, result: &TaskResult) -> bool {
     matches!(short_name(&task.module), "include_tasks" | "include_role" | "include") && result.status == Status::Ok
 }

@@ -1,4 +1,4 @@
-//! The events of a run as Ansible's callbacks and ansible-runner know them, and who hears them.
+//! Emits a run's events to listeners, in the format of Ansible callbacks and ansible-runner.
 
 use super::job_files::JobFiles;
 use crate::event::{Counts, Event, Notice, Status, TaskName, TaskResult};
@@ -9,45 +9,45 @@ use sha2::{Digest, Sha256};
 use std::collections::{HashMap, HashSet};
 use std::sync::Mutex;
 
-/// Something that happened.
+/// An event in ansible-runner's format.
 #[derive(Debug)]
 pub struct JobEvent {
-    /// What, in the words of ansible-runner: `runner_on_ok`.
+    /// The event's name in ansible-runner, such as `runner_on_ok`.
     pub name: String,
-    /// More about it.
+    /// The event's fields.
     pub data: Map<String, Json>,
 }
 
-/// Who hears of events.
+/// A receiver of job events.
 pub trait Listener: Send + Sync {
-    /// Hears of an event; `say` prints what this program has to say of it, once.
+    /// Handles an event. Calling `say` prints the event's normal output, at most once.
     fn hear(&self, event: &JobEvent, say: &mut dyn FnMut());
 }
 
-/// Tells listeners what happens.
+/// Dispatches job events to listeners.
 pub struct JobEvents {
-    /// The first stands around the others.
+    /// The first listener wraps the others.
     listeners: Vec<Box<dyn Listener>>,
     playbook: String,
     state: Mutex<State>,
-    /// What one event says is not mixed with what another does.
+    /// Keeps the output of different events from interleaving.
     turn: Mutex<()>,
 }
 
 #[derive(Default)]
 struct State {
-    /// Random, and how many names were made of it.
+    /// The random seed for UUIDs, and the number generated from it.
     seed: [u8; 16],
     names: u64,
     playbook: String,
-    /// The patterns of plays, by name.
+    /// The host patterns of plays, by play name.
     patterns: HashMap<String, String>,
-    /// What all events of the play say of it.
+    /// The fields added to every event of the current play.
     play: Map<String, Json>,
-    /// The identifiers of tasks in this play, and which of them have begun.
+    /// The UUIDs of the current play's tasks, and the tasks that have started.
     tasks: HashMap<u32, String>,
     begun: HashSet<u32>,
-    /// When hosts began their tasks.
+    /// The start time of each host's current task.
     began: HashMap<String, String>,
 }
 
@@ -86,7 +86,7 @@ impl JobEvents {
         lock(&self.state).patterns = patterns;
     }
 
-    /// A new identifier (a UUID of version 4).
+    /// Returns a new version 4 UUID.
     fn name(&self) -> String {
         let mut state = lock(&self.state);
         state.names += 1;
@@ -147,7 +147,7 @@ impl JobEvents {
     /// Emits `playbook_on_task_start`; `say` prints the task's heading.
     pub(in crate::report) fn begin_task(&self, task: &TaskName, say: impl FnOnce()) {
         let mut data = self.task_fields(task);
-        // Where hosts do not wait for each other, a task begins more than once.
+        // Under the `free` strategy, a task can start more than once.
         let is_first = lock(&self.state).begun.insert(task.id);
         let uuid = if is_first { data["task_uuid"].clone() } else { json!(self.name()) };
         data.insert("uuid".into(), uuid);
@@ -164,7 +164,7 @@ impl JobEvents {
     /// Resets the per-play state and emits `playbook_on_play_start`, also for a play that matches no hosts.
     fn begin_play(&self, play: &str, say: impl FnOnce()) {
         let uuid = self.name();
-        // A play without a name is called by its pattern.
+        // An unnamed play uses its host pattern as its name.
         let pattern = lock(&self.state).patterns.get(play).map_or(play, String::as_str).to_owned();
         {
             let mut state = lock(&self.state);
@@ -202,7 +202,8 @@ impl JobEvents {
                     && short_name(&task.module).starts_with("include")
                     && result.value.get("reason").is_some()
                 {
-                    // The task has worked, as Ansible sees it; what fails after it is the file or role that it names.
+                    // Ansible reports the include task as ok, and then a failure for the file or
+                    // role that it names.
                     self.emit_host_event(
                         "runner_on_ok",
                         task,
@@ -222,7 +223,7 @@ impl JobEvents {
                 }
                 self.emit_host_event(&format!("runner_on_{}", ending(result)), task, host, data, say);
             }
-            // What belongs to no event is output like any other.
+            // Anything else is plain output without a job event.
             _ => say(),
         }
     }

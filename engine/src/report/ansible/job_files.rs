@@ -1,6 +1,7 @@
-//! Events for ansible-runner, on which AWX, Semaphore and `ansible-navigator` live. It starts `ansible-playbook` with a folder for them
-//! (`AWX_ISOLATED_DATA_DIR`) and names its own callback plugin, `awx_display`. Each event is a file there, and the output that belongs to it
-//! stands between two marks that a terminal does not show.
+//! Job events for ansible-runner, which AWX, Semaphore and `ansible-navigator` build on. It starts
+//! `ansible-playbook` with an event directory (`AWX_ISOLATED_DATA_DIR`) and its own callback
+//! plugin, `awx_display`. Each event is a file in that directory, and the event's output is
+//! enclosed in two markers that are invisible on a terminal.
 
 use super::job_events::{JobEvent, Listener, now};
 use crate::report::output::print_bytes;
@@ -10,12 +11,12 @@ use serde_json::{Map, Value as Json, json};
 use std::fmt::Write;
 use std::path::PathBuf;
 
-/// How many signs of a mark stand before the cursor goes back over them.
-const WIDTH: usize = 78;
-/// The size in characters from which on a result is left out, unless `MAX_EVENT_RES` says otherwise.
-const LARGEST_RESULT: usize = 700_000;
+/// The number of marker characters printed before the cursor moves back over them.
+const MARKER_CHUNK_WIDTH: usize = 78;
+/// Results longer than this are omitted. `MAX_EVENT_RES` overrides the limit.
+const DEFAULT_MAX_RESULT_BYTES: usize = 700_000;
 
-/// Writes events and the marks around their output.
+/// Writes event files and the markers around their output.
 pub(super) struct JobFiles {
     folder: PathBuf,
 }
@@ -26,8 +27,8 @@ fn variable(name: &str) -> Option<String> {
 }
 
 impl JobFiles {
-    /// Creates the `job_events` folder that ansible-runner names and returns a writer for it. Returns `None` if ansible-runner did not
-    /// start this program, or the folder cannot be created.
+    /// Creates ansible-runner's `job_events` directory and returns a writer for it. Returns `None`
+    /// if ansible-runner did not start this program, or the directory cannot be created.
     pub(super) fn wanted() -> Option<JobFiles> {
         let folder = PathBuf::from(variable("AWX_ISOLATED_DATA_DIR")?).join("job_events");
         if variable("ANSIBLE_STDOUT_CALLBACK").as_deref() != Some("awx_display") {
@@ -37,12 +38,12 @@ impl JobFiles {
         Some(JobFiles { folder })
     }
 
-    /// Writes an event to `<uuid>-partial.json` atomically, since ansible-runner looks for the file as soon as it has read the mark.
-    /// Ignores errors.
+    /// Writes an event to `<uuid>-partial.json` atomically, since ansible-runner looks for the file
+    /// as soon as it has read the marker. Ignores errors.
     fn write(&self, uuid: &str, event: &Json) {
         let path = self.folder.join(format!("{uuid}-partial.json"));
         let staged = path.with_extension("json.tmp");
-        // Who waits for events is told nothing of this one, and the run goes on.
+        // On failure, the event is lost but the run continues.
         let _ = crate::source::written::private(&staged, event.to_string().as_bytes()).and_then(|()| std::fs::rename(&staged, &path));
     }
 }
@@ -64,7 +65,7 @@ impl Listener for JobFiles {
         }
         let is_on = |name| variable(name).is_some_and(|value| value.eq_ignore_ascii_case("true"));
         let leaves_out = is_on("RUNNER_OMIT_EVENTS") || is_on("RUNNER_ONLY_FAILED_EVENTS") && !event.name.ends_with("failed");
-        let largest = variable("MAX_EVENT_RES").and_then(|size| size.parse().ok()).unwrap_or(LARGEST_RESULT);
+        let largest = variable("MAX_EVENT_RES").and_then(|size| size.parse().ok()).unwrap_or(DEFAULT_MAX_RESULT_BYTES);
         if data.get("res").is_some_and(|result| result.to_string().len() > largest) {
             data.insert("res".into(), json!({}));
         }
@@ -80,7 +81,7 @@ impl Listener for JobFiles {
 fn mark(data: &Json) -> String {
     let coded = STANDARD.encode(data.to_string());
     let mut out = String::from("\x1b[K");
-    for chunk in coded.as_bytes().chunks(WIDTH) {
+    for chunk in coded.as_bytes().chunks(MARKER_CHUNK_WIDTH) {
         let _ = write!(out, "{}\x1b[{}D", String::from_utf8_lossy(chunk), chunk.len());
     }
     out + "\x1b[K"

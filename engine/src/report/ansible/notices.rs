@@ -1,4 +1,4 @@
-//! What Ansible's output says beside the results of tasks.
+//! Formats the notices that Ansible prints in addition to task results.
 
 use super::banner;
 use crate::event::{Notice, Status};

@@ -1,4 +1,4 @@
-//! Where something stands, with its lines, as Ansible tells it.
+//! Formats source locations and excerpts as Ansible does.
 
 use crate::error::Diagnostic;
 use crate::event::TaskName;

@@ -1,12 +1,13 @@
-//! Events with their texts fit to be shown, for reports that tell a run as it happens.
+//! Escapes the text in events for live reports.
 
 use super::{line, lines};
 use crate::event::{Event, TaskName, TaskResult};
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// Returns a copy of the event with control characters escaped in its names and messages. Return values stay as they are, since formats
-/// have escapes of their own for them, and so do problems, which are drawn with their places.
+/// Returns a copy of the event with control characters escaped in its names and messages. Return
+/// values are unchanged, since each format escapes them itself. So are diagnostics, which are
+/// rendered with their source locations.
 pub(crate) fn event(event: &Event) -> Event {
     let mut event = event.clone();
     match &mut event {
@@ -23,7 +24,7 @@ pub(crate) fn event(event: &Event) -> Event {
         }
         Event::ItemDone { task, host, result } | Event::TaskDone { task, host, result } => {
             escape_task(task, host);
-            if !is_fit(result) {
+            if !needs_no_escaping(result) {
                 escape_result(Arc::make_mut(result));
             }
         }
@@ -54,8 +55,9 @@ fn escape_task(task: &mut Arc<TaskName>, host: &mut String) {
     }
 }
 
-/// Returns true if no name or message of a result needs escaping. This saves a copy: most need none, and some are large.
-fn is_fit(result: &TaskResult) -> bool {
+/// Returns true if none of a result's names or messages need escaping. This avoids a copy: most
+/// results need none, and some are large.
+fn needs_no_escaping(result: &TaskResult) -> bool {
     let several = result.message.iter().chain(&result.hint).chain(&result.warnings);
     let single = result.delegate.iter().chain(&result.item).chain(result.changes.iter().flat_map(|change| [&change.kind, &change.name]));
     several.into_iter().all(|text| matches!(lines(text), Cow::Borrowed(_)))

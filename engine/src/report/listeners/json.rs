@@ -1,4 +1,4 @@
-//! The output `json`: all of a run as one document, for programs.
+//! The `json` output: the whole run as one machine-readable document.
 
 use super::{JobEvent, Listener, task, text};
 use crate::report::ansible::familiar_json;
@@ -7,13 +7,13 @@ use crate::vars::lock;
 use serde_json::{Map, Value as Json, json};
 use std::sync::Mutex;
 
-/// Says nothing until the run is over.
+/// Collects events and prints nothing until the run ends.
 #[derive(Default)]
 pub(crate) struct JsonOutput {
     plays: Mutex<Vec<Json>>,
 }
 
-/// The time in UTC, with fractions of a second.
+/// Returns the current UTC time with fractional seconds.
 fn now() -> String {
     crate::plan::saved::now()
 }

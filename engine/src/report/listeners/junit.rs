@@ -1,4 +1,5 @@
-//! `junit`: a run as JUnit XML, a case for each task on a host. Options and names are those that Ansible documents for this callback.
+//! The `junit` callback: writes a run as JUnit XML, with one test case per task and host. Options
+//! and names follow Ansible's documentation for this callback.
 
 use super::{JobEvent, Listener, regret, task, text};
 use crate::report::ansible::familiar_json;
@@ -9,35 +10,35 @@ use std::fmt::Write;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Mutex;
 
-/// The options of the callback, by its names.
+/// The callback's options, under their Ansible names.
 #[derive(Debug, Default)]
 pub(crate) struct JunitOptions {
     pub(crate) output_dir: PathBuf,
-    /// A file of tasks is one class, and not each of its lines.
+    /// If true, the class name is the task file rather than the file and line.
     pub(crate) task_class: bool,
     pub(crate) task_relative_path: Option<PathBuf>,
-    /// What stands for the folders of files outside of that path.
+    /// Replaces the directory of files outside `task_relative_path`.
     pub(crate) replace_out_of_tree_path: Option<String>,
     pub(crate) fail_on_change: bool,
     pub(crate) fail_on_ignore: bool,
     pub(crate) include_setup_tasks_in_report: bool,
     pub(crate) hide_task_arguments: bool,
-    /// Only tasks whose names start so are cases, and those that fail.
+    /// Only failed tasks and tasks whose names have this prefix become test cases.
     pub(crate) test_case_prefix: String,
 }
 
-/// Writes a file at the end of the run.
+/// Writes a report file at the end of the run.
 pub(crate) struct Junit {
     options: JunitOptions,
     cases: Mutex<Vec<Case>>,
 }
 
-/// What became of a task on a host.
+/// The outcome of a task on a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Verdict {
     Passed,
     Skipped,
-    /// It changed something, and must not.
+    /// The task made a change while `fail_on_change` is set.
     Failure,
     Error,
 }
@@ -130,7 +131,7 @@ fn render(name: &str, cases: &[Case]) -> String {
     for case in cases {
         let _ =
             writeln!(out, "\t\t<testcase classname=\"{}\" name=\"{}\" time=\"{:.6}\">", xml(&case.class), xml(&case.name), case.seconds);
-        // Only attributes have to write line breaks in signs.
+        // Only attribute values need line breaks escaped.
         let (message, output) = (xml(&case.message), xml(&case.output).replace("&#10;", "\n"));
         let _ = match case.verdict {
             Verdict::Passed => writeln!(out, "\t\t\t<system-out>{output}</system-out>"),
@@ -167,7 +168,7 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    fn heard(options: JunitOptions) -> String {
+    fn report_with(options: JunitOptions) -> String {
         let folder = tempfile::tempdir().expect("a folder");
         let junit = Junit::new(JunitOptions { output_dir: folder.path().join("out"), ..options });
         let tell = |name: &str, data: Json| {
@@ -189,7 +190,7 @@ mod tests {
 
     #[test]
     fn each_task_is_a_case() {
-        insta::assert_snapshot!(heard(JunitOptions::default()));
+        insta::assert_snapshot!(report_with(JunitOptions::default()));
         let strict = JunitOptions {
             task_class: true,
             task_relative_path: Some("/p/roles/x".into()),
@@ -198,7 +199,7 @@ mod tests {
             test_case_prefix: "one".into(),
             ..JunitOptions::default()
         };
-        let text = heard(strict);
+        let text = report_with(strict);
         assert!(text.contains("<testcase classname=\"../r/main\" name=\"[h] P: one\""), "{text}");
         assert!(text.contains("<failure message=\"done\"") && text.contains("P: two") && !text.contains("P: three"), "{text}");
     }

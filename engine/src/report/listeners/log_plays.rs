@@ -1,4 +1,4 @@
-//! `log_plays`: a file a host with all of its results.
+//! The `log_plays` callback: logs all results to one file per host.
 
 use super::{JobEvent, Listener, regret, text};
 use crate::report::ansible::one_line;
@@ -8,13 +8,14 @@ use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 
-/// Adds to the files of a folder.
+/// Appends to the log files in a directory.
 pub(crate) struct LogPlays {
     folder: PathBuf,
 }
 
 impl LogPlays {
-    /// Creates the callback, and its folder if that is missing. Warns and returns `None` if the folder cannot be created.
+    /// Creates the callback and, if necessary, its directory. Warns and returns `None` if the
+    /// directory cannot be created.
     pub(crate) fn new(folder: PathBuf) -> Option<LogPlays> {
         match std::fs::create_dir_all(&folder) {
             Ok(()) => Some(LogPlays { folder }),
@@ -26,7 +27,7 @@ impl LogPlays {
     }
 }
 
-/// A result as one line of the log, with its date.
+/// Formats a result as a timestamped log line.
 fn entry(event: &JobEvent, category: &str) -> String {
     let now = crate::template::local_time("%b %d %Y %H:%M:%S");
     let playbook = text(&event.data, "playbook");
@@ -47,12 +48,12 @@ impl Listener for LogPlays {
             _ => return,
         };
         let host = text(&event.data, "host");
-        // A name that leads elsewhere is none of a file here.
+        // Reject host names that could escape the directory.
         if host.is_empty() || host.contains('/') || host.starts_with('.') {
             return;
         }
         let path = self.folder.join(host);
-        // Results may hold what is nobody else's business.
+        // Results may contain sensitive data.
         let written = OpenOptions::new().create(true).append(true).mode(0o600).open(&path);
         if let Err(error) = written.and_then(|mut file| file.write_all(entry(event, category).as_bytes())) {
             regret(&format!("`log_plays` cannot write {}", path.display()), &error.to_string());

@@ -1,4 +1,4 @@
-//! Letters: `mail` writes one for each task that fails, notifications one for a run.
+//! Sends email: one per failed task for the `mail` callback, and one per run for notifications.
 
 use super::smtp::{self, Login};
 use super::{JobEvent, Listener, regret, task, text};
@@ -9,16 +9,16 @@ use serde_json::Value as Json;
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-/// How letters leave this machine.
+/// How email is delivered.
 #[derive(Debug, Clone)]
 pub(crate) enum Way {
-    /// By a server: its name, port, and who logs in there.
+    /// Through an SMTP server: its host name, port and optional login.
     Server(String, u16, Option<Login>),
-    /// By the program `sendmail`.
+    /// Through the local `sendmail` program.
     Sendmail,
 }
 
-/// Who writes to whom.
+/// An email's sender, recipients and delivery method.
 #[derive(Debug, Clone)]
 pub(crate) struct Letter {
     pub(crate) way: Way,
@@ -28,7 +28,7 @@ pub(crate) struct Letter {
     pub(crate) bcc: Vec<String>,
 }
 
-/// The address of `Name <address>`.
+/// Extracts the address from `Name <address>`.
 pub(super) fn address(written: &str) -> &str {
     written.rsplit_once('<').map_or(written, |(_, rest)| rest.trim_end().trim_end_matches('>')).trim()
 }
@@ -40,13 +40,14 @@ fn is_unsafe_address(address: &str) -> bool {
         || address.contains(|letter: char| letter.is_whitespace() || letter.is_control() || letter == '>')
 }
 
-/// A header's value on one line; what is not ASCII is coded (RFC 2047).
+/// Formats a header value without control characters, encoding non-ASCII text (RFC 2047).
 fn header(text: &str) -> String {
     let line: String = text.chars().map(|letter| if letter.is_control() { ' ' } else { letter }).collect();
     if line.is_ascii() {
         return line;
     }
-    // A word has at most 75 characters, 45 bytes of text among them, and no part of a letter.
+    // An encoded word is at most 75 characters, which holds 45 bytes of text, and must not split a
+    // character.
     let mut words = vec![String::new()];
     for letter in line.chars() {
         if words.last().is_some_and(|word| word.len() + letter.len_utf8() > 45) {
@@ -59,7 +60,7 @@ fn header(text: &str) -> String {
     words.iter().map(|word| format!("=?UTF-8?B?{}?=", STANDARD.encode(word))).collect::<Vec<_>>().join("\r\n ")
 }
 
-/// Converts a UTC timestamp (`2026-12-22T13:41:57Z`) to the format of a mail's `Date` header.
+/// Converts a UTC timestamp (`2026-12-22T13:41:57Z`) to the format of an email's `Date` header.
 fn date(time: &str) -> String {
     let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
     let part = |from: usize, to: usize| time.get(from..to).unwrap_or_default();
@@ -111,7 +112,7 @@ impl Letter {
     }
 }
 
-/// Hands a letter to the system's `sendmail`, which every mail server brings.
+/// Passes an email to the system's `sendmail`, which every mail server provides.
 fn sendmail(from: &str, to: &[&str], text: &str) -> Result<(), String> {
     let usual = ["/usr/sbin/sendmail", "/usr/lib/sendmail"];
     let program = usual.iter().find(|path| std::path::Path::new(path).exists()).ok_or("there is no program `sendmail`: name a server")?;
@@ -125,7 +126,7 @@ fn sendmail(from: &str, to: &[&str], text: &str) -> Result<(), String> {
     if output.status.success() { Ok(()) } else { Err(String::from_utf8_lossy(&output.stderr).trim().to_owned()) }
 }
 
-/// Writes for each task that fails.
+/// Sends an email for each failed task.
 pub(crate) struct Mail(pub(crate) Letter);
 
 impl Listener for Mail {

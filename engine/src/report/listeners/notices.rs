@@ -1,4 +1,4 @@
-//! Notifications of a run's end: to a webhook, to a chat, by mail.
+//! End-of-run notifications by webhook, Slack or email.
 
 use super::mail::Letter;
 use super::slack::{escaped, has_failed, table};
@@ -7,12 +7,12 @@ use crate::vars::lock;
 use serde_json::{Map, Value as Json, json};
 use std::sync::Mutex;
 
-/// How much of a message is passed on.
-const MESSAGE: usize = 500;
-/// How many failures are named.
-const FAILURES: usize = 20;
+/// Failure messages are truncated to this many characters.
+const MAX_MESSAGE_CHARS: usize = 500;
+/// The maximum number of failures listed.
+const MAX_LISTED_FAILURES: usize = 20;
 
-/// Which runs are worth a notification.
+/// Which runs trigger a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum When {
     Always,
@@ -21,7 +21,7 @@ pub(crate) enum When {
     Failure,
 }
 
-/// Tells of the end of a run.
+/// Sends notifications when a run ends.
 pub(crate) struct Notices {
     pub(crate) when: When,
     pub(crate) webhook: Option<String>,
@@ -31,7 +31,7 @@ pub(crate) struct Notices {
     pub(crate) failures: Mutex<Vec<Json>>,
 }
 
-/// What became of the run: `failed`, `changed` or `ok`.
+/// Returns the run's status: `failed`, `changed` or `ok`.
 fn status(data: &Map<String, Json>) -> &'static str {
     let changed = data.get("changed").and_then(Json::as_object).is_some_and(|hosts| !hosts.is_empty());
     match (has_failed(data), changed) {
@@ -53,13 +53,13 @@ impl Notices {
             (host.clone(), counts)
         });
         let hosts: Map<String, Json> = hosts.collect();
-        // What a `rescue` took up is no failure of the host.
+        // Omit failures that a `rescue` block handled.
         let is_lost = |failure: &&Json| {
             hosts
                 .get(failure["host"].as_str().unwrap_or_default())
                 .is_some_and(|counts| counts["failed"] != 0 || counts["unreachable"] != 0)
         };
-        let failures: Vec<Json> = lock(&self.failures).iter().filter(is_lost).take(FAILURES).cloned().collect();
+        let failures: Vec<Json> = lock(&self.failures).iter().filter(is_lost).take(MAX_LISTED_FAILURES).cloned().collect();
         json!({
             "playbook": text(data, "playbook"), "status": status(data), "started": self.started, "ended": crate::plan::saved::now(),
             "user": crate::remote::somebody(), "hosts": hosts, "failures": failures,
@@ -95,7 +95,7 @@ impl Listener for Notices {
         match event.name.as_str() {
             "runner_on_failed" | "runner_on_unreachable" if data.get("ignore_errors") != Some(&Json::Bool(true)) => {
                 let said = data.get("res").map(|result| &result["msg"]);
-                let message: String = said.and_then(Json::as_str).unwrap_or_default().chars().take(MESSAGE).collect();
+                let message: String = said.and_then(Json::as_str).unwrap_or_default().chars().take(MAX_MESSAGE_CHARS).collect();
                 lock(&self.failures).push(json!({"host": text(data, "host"), "task": task(data), "message": message}));
             }
             "playbook_on_stats" => {

@@ -1,4 +1,4 @@
-//! `profile_tasks`: when each task began, and which took longest.
+//! The `profile_tasks` callback: prints each task's start time and lists the slowest tasks.
 
 use super::{JobEvent, Listener, task, text};
 use crate::report::output::print;
@@ -7,22 +7,22 @@ use std::fmt::Write;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-/// How wide its table is.
+/// The width of the table.
 const WIDTH: usize = 79;
 
-/// Measures tasks.
+/// Times tasks.
 pub(crate) struct ProfileTasks {
-    /// How many tasks the table at the end has; none: all.
+    /// The maximum number of tasks in the final table; `None` lists all.
     most: Option<usize>,
     /// `descending`, `ascending` or `none`.
     order: String,
-    /// Whether only the table is shown.
+    /// If true, only the final table is shown.
     summary_only: bool,
     began: Instant,
-    tasks: Mutex<Vec<Measured>>,
+    tasks: Mutex<Vec<TaskTiming>>,
 }
 
-struct Measured {
+struct TaskTiming {
     uuid: String,
     name: String,
     since: Instant,
@@ -35,23 +35,24 @@ impl ProfileTasks {
         ProfileTasks { most, order, summary_only, began: Instant::now(), tasks: Mutex::default() }
     }
 
-    /// The line below a heading: the time, how long the task before took, and how long all did.
+    /// Formats the line below a task heading: the current time, the previous task's duration, and
+    /// the total elapsed time.
     fn stamp(&self, last: Duration) -> String {
         let now = crate::template::local_time("%A %d %B %Y  %H:%M:%S");
-        let line = format!("{now} ({}){:>17}", clock(last), clock(self.began.elapsed()));
+        let line = format!("{now} ({}){:>17}", format_duration(last), format_duration(self.began.elapsed()));
         format!("{line} {}\n", "*".repeat(WIDTH.saturating_sub(line.chars().count() + 1).max(3)))
     }
 
     /// Records and returns the duration of the last task, or zero if there is none.
-    fn stop(tasks: &mut [Measured]) -> Duration {
+    fn stop(tasks: &mut [TaskTiming]) -> Duration {
         let Some(last) = tasks.last_mut() else { return Duration::ZERO };
         last.took = last.since.elapsed();
         last.took
     }
 
     /// Formats the final table of task durations, sorted and limited as configured.
-    fn table(&self, tasks: &[Measured]) -> String {
-        let mut sorted: Vec<&Measured> = tasks.iter().collect();
+    fn table(&self, tasks: &[TaskTiming]) -> String {
+        let mut sorted: Vec<&TaskTiming> = tasks.iter().collect();
         match self.order.as_str() {
             "ascending" => sorted.sort_by_key(|task| task.took),
             "none" => {}
@@ -68,7 +69,7 @@ impl ProfileTasks {
 }
 
 /// Formats a duration as `0:01:02.345`.
-fn clock(time: Duration) -> String {
+fn format_duration(time: Duration) -> String {
     let seconds = time.as_secs();
     format!("{}:{:02}:{:02}.{:03}", seconds / 3600, seconds / 60 % 60, seconds % 60, time.subsec_millis())
 }
@@ -87,7 +88,7 @@ impl Listener for ProfileTasks {
                 if !self.summary_only {
                     print(&self.stamp(last));
                 }
-                tasks.push(Measured { uuid, name: task(&event.data), since: Instant::now(), took: Duration::ZERO });
+                tasks.push(TaskTiming { uuid, name: task(&event.data), since: Instant::now(), took: Duration::ZERO });
             }
             "playbook_on_stats" => {
                 let mut tasks = lock(&self.tasks);
@@ -105,7 +106,7 @@ mod tests {
 
     #[test]
     fn the_longest_come_first() {
-        let measured = |name: &str, millis| Measured {
+        let measured = |name: &str, millis| TaskTiming {
             uuid: String::new(),
             name: name.into(),
             since: Instant::now(),
@@ -119,6 +120,6 @@ mod tests {
             "{table}"
         );
         assert!(lines.iter().all(|line| line.len() == WIDTH), "{table}");
-        assert_eq!(clock(Duration::from_millis(3_723_004)), "1:02:03.004");
+        assert_eq!(format_duration(Duration::from_millis(3_723_004)), "1:02:03.004");
     }
 }

@@ -1,4 +1,4 @@
-//! Callback plugins that users wrote in Python.
+//! Runs custom callback plugins written in Python.
 
 use super::{JobEvent, Listener, regret};
 use crate::plugins::callbacks::{Callbacks, Said};
@@ -11,17 +11,17 @@ use std::sync::Mutex;
 /// A plugin with its options.
 #[derive(Debug)]
 pub(crate) struct Callback {
-    /// Its name in the configuration.
+    /// The plugin's name in the configuration.
     pub(crate) name: String,
     pub(crate) path: PathBuf,
-    /// By name: the value, and the type that it is documented with.
+    /// Each option's value and documented type, by name.
     pub(crate) options: Json,
 }
 
-/// Tells plugins what happens, one event after the other.
+/// Forwards events to the plugins, one at a time.
 pub(crate) struct PythonCallbacks {
     process: Mutex<Option<Callbacks>>,
-    /// Whether the first of them says what is said on standard output.
+    /// Whether the first plugin is the stdout callback.
     speaks: bool,
 }
 

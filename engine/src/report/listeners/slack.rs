@@ -1,10 +1,10 @@
-//! `slack`: messages at the start, at each play and at the end.
+//! The `slack` callback: posts a message when the run starts, for each play, and when the run ends.
 
 use super::{JobEvent, Listener, post, regret, text};
 use serde_json::{Map, Value as Json, json};
 use std::fmt::Write;
 
-/// Sends messages to a webhook of Slack, or of what takes the same.
+/// Posts messages to a Slack or Slack-compatible webhook.
 pub(crate) struct Slack {
     pub(crate) url: String,
     pub(crate) channel: String,
@@ -31,7 +31,7 @@ pub(super) fn table(data: &Map<String, Json>) -> String {
     out
 }
 
-/// Whether a host failed or could not be reached.
+/// Returns whether any host failed or was unreachable.
 pub(super) fn has_failed(data: &Map<String, Json>) -> bool {
     ["failures", "dark"].iter().any(|name| data.get(*name).and_then(Json::as_object).is_some_and(|hosts| !hosts.is_empty()))
 }

@@ -1,4 +1,4 @@
-//! Sends a letter to a mail server (RFC 5321), over TLS if the server has it (RFC 3207).
+//! Sends email by SMTP (RFC 5321), over TLS if the server supports it (RFC 3207).
 
 use super::PATIENCE;
 use base64::Engine;
@@ -7,10 +7,10 @@ use modules::host::web::{Request, secured};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 
-/// The port on which a server speaks TLS from the first byte (RFC 8314).
-const SUBMISSIONS: u16 = 465;
+/// The port for implicit TLS (RFC 8314).
+const IMPLICIT_TLS_PORT: u16 = 465;
 
-/// Who logs in to a mail server.
+/// Credentials for a mail server.
 #[derive(Clone)]
 pub(crate) struct Login {
     pub(crate) user: String,
@@ -34,13 +34,13 @@ pub(super) fn send(server: &str, port: u16, login: Option<&Login>, from: &str, t
     let stream = stream.ok_or_else(|| format!("{server}:{port} does not answer"))?;
     stream.set_read_timeout(Some(PATIENCE)).and_then(|()| stream.set_write_timeout(Some(PATIENCE))).map_err(failed)?;
     let request = Request::get(&format!("https://{server}/"));
-    if port == SUBMISSIONS {
-        let mut mail = Conversation(BufReader::new(secured(&request, server, stream)?));
+    if port == IMPLICIT_TLS_PORT {
+        let mut mail = SmtpSession(BufReader::new(secured(&request, server, stream)?));
         mail.expect('2')?;
         mail.greet()?;
         return mail.deliver(login, from, to, text);
     }
-    let mut mail = Conversation(BufReader::new(stream));
+    let mut mail = SmtpSession(BufReader::new(stream));
     mail.expect('2')?;
     if !mail.greet()?.contains("STARTTLS") {
         if login.is_some() {
@@ -49,20 +49,20 @@ pub(super) fn send(server: &str, port: u16, login: Option<&Login>, from: &str, t
         return mail.deliver(None, from, to, text);
     }
     mail.ask("STARTTLS", '2')?;
-    let mut mail = Conversation(BufReader::new(secured(&request, server, mail.0.into_inner())?));
+    let mut mail = SmtpSession(BufReader::new(secured(&request, server, mail.0.into_inner())?));
     mail.greet()?;
     mail.deliver(login, from, to, text)
 }
 
-struct Conversation<S>(BufReader<S>);
+struct SmtpSession<S>(BufReader<S>);
 
-impl<S: Read + Write> Conversation<S> {
+impl<S: Read + Write> SmtpSession<S> {
     /// Reads one SMTP reply, possibly of several lines. Returns it as `Ok` if its code begins with the digit `kind`, else as `Err`.
     fn expect(&mut self, kind: char) -> Result<String, String> {
         let mut answer = String::new();
         loop {
             let mut line = String::new();
-            // A server that never ends a line is no mail server.
+            // Limit the line length, in case the peer never sends a line ending.
             let read = (&mut self.0).take(4096).read_line(&mut line).map_err(|error| error.to_string())?;
             if read == 0 {
                 return Err("the mail server ended the conversation".into());
@@ -100,11 +100,11 @@ impl<S: Read + Write> Conversation<S> {
             self.ask(&format!("RCPT TO:<{one}>"), '2')?;
         }
         self.ask("DATA", '3')?;
-        // A line with a dot alone ends it.
+        // Dot-stuffing: a line with a single dot would end the message.
         let body: String =
             text.split_inclusive("\r\n").map(|line| if line.starts_with('.') { format!(".{line}") } else { line.to_owned() }).collect();
         self.ask(&format!("{body}."), '2')?;
-        // It has the letter; how it says goodbye does not matter.
+        // The server has accepted the message, so the reply to `QUIT` does not matter.
         let _ = self.ask("QUIT", '2');
         Ok(())
     }

@@ -1,13 +1,13 @@
-//! `timer`: how long the playbook ran.
+//! The `timer` callback: reports the playbook's run time.
 
 use super::{JobEvent, Listener};
 use crate::report::output::print;
 use std::time::Instant;
 
-/// Tells it at the end.
+/// Prints the elapsed time when the run ends.
 pub(crate) struct Timer(pub(crate) Instant);
 
-/// A duration in the words that `timer` has for it.
+/// Formats a duration as the `timer` callback does.
 fn words(seconds: u64) -> String {
     let (days, hours, minutes) = (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60);
     format!("Playbook run took {days} days, {hours} hours, {minutes} minutes, {} seconds", seconds % 60)

@@ -1,4 +1,4 @@
-//! What is shown when a run is over: what failed, by its cause, and how much each host did.
+//! The final report of a run: failures grouped by cause, and totals per host.
 
 use super::indented;
 use crate::event::{Counts, Status, TaskName, TaskResult};
@@ -13,25 +13,26 @@ use std::fmt::Write;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Where names of hosts take more columns than this, they are counted.
-const WIDE: usize = 50;
-/// How many lines there are for hosts that did different things.
-const MOST: usize = 10;
+/// A longer list of host names is replaced by a count.
+const MAX_HOST_LIST_WIDTH: usize = 50;
+/// The number of summary lines above which all hosts without failures share one line.
+const MAX_SUMMARY_LINES: usize = 10;
 
-/// How a hint begins that asks for a host's key.
+/// The start of the hint to fetch a host's key.
 const KEYSCAN: &str = "ssh-keyscan ";
 
-/// What failed on a host.
+/// A host, its failed task and the result.
 pub(super) type Failure = (String, Arc<TaskName>, Arc<TaskResult>);
 
-/// A host, what failed there, and how it is told.
-type Told<'a> = (&'a str, &'a Failure, String);
+/// A host, its failure and the rendered text.
+type RenderedFailure<'a> = (&'a str, &'a Failure, String);
 
-/// Formats all failures with their causes and last output, in task order. Hosts that failed alike are grouped.
+/// Formats all failures with their causes and last output, in task order. Hosts with the same
+/// failure are grouped.
 pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
-    // In the order of the tasks, since hosts come to their ends in any order.
+    // Sort by task, since hosts finish in any order.
     failures.sort_by(|(a, one, _), (b, other, _)| (one.id, a.len(), a).cmp(&(other.id, b.len(), b)));
-    let mut alike: IndexMap<(u32, String), Vec<Told<'_>>> = IndexMap::new();
+    let mut alike: IndexMap<(u32, String), Vec<RenderedFailure<'_>>> = IndexMap::new();
     for failure in &failures {
         let (host, task, result) = failure;
         let text = failure_text(task, result, p);
@@ -50,12 +51,12 @@ pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
     out
 }
 
-/// Rewrites the `ssh-keyscan` hint in `text` to name the addresses from all the messages, so that one copied command helps every host.
-/// Leaves `text` unchanged if a hint has a port option.
+/// Rewrites the `ssh-keyscan` hint in `text` to list the addresses from all the messages, so that
+/// one command fixes every host. Leaves `text` unchanged if a hint has a port option.
 fn with_all_addresses<'a>(text: &str, all: impl Iterator<Item = &'a str>) -> String {
     let asked = |text: &'a str| Some(text.split_once(KEYSCAN)?.1.split_once(" >> ")?.0);
     let addresses: IndexSet<&str> = all.filter_map(asked).collect();
-    // Other ports need an option each.
+    // Non-default ports would each need their own option.
     if addresses.len() < 2 || addresses.iter().any(|address| address.starts_with('-')) {
         return text.to_owned();
     }
@@ -77,7 +78,7 @@ fn failure_text(task: &TaskName, result: &TaskResult, p: Paint) -> String {
         None => {
             let _ = writeln!(out, "  --> {}", task.place);
             let _ = writeln!(out, "{}", indented(result.message.as_deref().unwrap_or("no message")));
-            last_lines(&mut out, &result.value);
+            append_last_output(&mut out, &result.value);
             if let Some(hint) = &result.hint {
                 let _ = writeln!(out, "hint: {hint}");
             }
@@ -86,14 +87,15 @@ fn failure_text(task: &TaskName, result: &TaskResult, p: Paint) -> String {
     out
 }
 
-/// A line for hosts that did as much as each other, then how much that was in all. Hosts that changed nothing are only counted.
+/// Formats one line per group of hosts with the same counts, followed by the overall totals.
+/// Unchanged hosts are only counted.
 pub(super) fn totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -> String {
     let mut groups: IndexMap<String, Vec<(&str, &Counts)>> = IndexMap::new();
     for (host, c) in counts.iter().filter(|(_, c)| c.changed + c.failed + c.unreachable > 0) {
         groups.entry(done(c, p)).or_default().push((host, c));
     }
     let is_calm = |hosts: &[(&str, &Counts)]| hosts.iter().all(|(_, c)| c.failed + c.unreachable == 0);
-    if groups.len() > MOST {
+    if groups.len() > MAX_SUMMARY_LINES {
         let (calm, others): (Vec<_>, Vec<_>) = groups.into_iter().partition(|(_, hosts)| is_calm(hosts));
         let calm: Vec<_> = calm.into_iter().flat_map(|(_, hosts)| hosts).collect();
         let changed = || calm.iter().map(|(_, c)| c.changed);
@@ -102,7 +104,7 @@ pub(super) fn totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -
     }
     let label = |hosts: &[(&str, &Counts)]| {
         let names = names(&hosts.iter().map(|(host, _)| *host).collect::<Vec<_>>());
-        if names.chars().count() > WIDE { format!("{} hosts", hosts.len()) } else { names }
+        if names.chars().count() > MAX_HOST_LIST_WIDTH { format!("{} hosts", hosts.len()) } else { names }
     };
     let each = |hosts: &[(&str, &Counts)]| if hosts.len() > 1 { " each" } else { "" };
     let rows: Vec<(String, String)> = groups.iter().map(|(done, hosts)| (label(hosts), format!("{done}{}", each(hosts)))).collect();
@@ -151,7 +153,7 @@ fn note_failed_items(out: &mut String, value: &Value) {
 }
 
 /// Appends, for each failed item or result, the last ten lines of stdout and of stderr that its message does not already hold.
-fn last_lines(out: &mut String, value: &Value) {
+fn append_last_output(out: &mut String, value: &Value) {
     for item in failed(value) {
         if let Some(label) = item.get("item") {
             let _ = writeln!(out, "    item {}: {}", brief(label, 60), item.get("msg").map(|m| brief(m, 200)).unwrap_or_default());

@@ -1,4 +1,5 @@
-//! Who is at work: on a terminal a line for each active host, or one for all where there are many; in logs a word when one takes long.
+//! Shows progress. A terminal gets one line per active host, or one shared line if there are many
+//! hosts. Logs get a message if a task takes long.
 
 use super::tally::Tally;
 use crate::report::paint::Paint;
@@ -7,24 +8,25 @@ use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-/// How many hosts have lines of their own.
-const FEW: usize = 8;
-/// How often the line for all hosts is written anew.
-const REFRESH: Duration = Duration::from_millis(60);
-/// After how long without a word a log tells whom a run waits for; each time it doubles.
-const SILENCE: Duration = Duration::from_secs(30);
+/// The maximum number of hosts that get their own progress lines.
+const MAX_HOST_SPINNERS: usize = 8;
+/// How often the shared progress line is redrawn.
+const REFRESH_INTERVAL: Duration = Duration::from_millis(60);
+/// How long a log stays silent before it reports which hosts the run is waiting for. The delay
+/// doubles after each report.
+const INITIAL_SILENCE_LIMIT: Duration = Duration::from_secs(30);
 
-/// The hosts at work.
+/// Tracks the active hosts.
 pub(super) struct Progress {
     bars: MultiProgress,
     terminal: bool,
-    /// How many hosts take part.
+    /// The number of hosts in the play.
     hosts: usize,
     active: HashMap<String, Active>,
-    /// The line for all hosts, where there are many.
+    /// The shared progress line, used if there are many hosts.
     all: Option<ProgressBar>,
     refreshed: Instant,
-    /// When something was last told, and how long may pass until a log tells whom the run waits for.
+    /// The time of the last output, and the delay before the next `running` line.
     told: Instant,
     patience: Duration,
 }
@@ -51,7 +53,7 @@ impl Progress {
             all: None,
             refreshed: now,
             told: now,
-            patience: SILENCE,
+            patience: INITIAL_SILENCE_LIMIT,
         }
     }
 
@@ -62,7 +64,7 @@ impl Progress {
 
     /// Resets the silence timer after output, which postpones the next `running` line in logs.
     pub(super) fn spoke(&mut self) {
-        (self.told, self.patience) = (Instant::now(), SILENCE);
+        (self.told, self.patience) = (Instant::now(), INITIAL_SILENCE_LIMIT);
     }
 
     /// Sets the number of hosts in the current play.
@@ -72,7 +74,7 @@ impl Progress {
 
     /// Marks a host as running a task, and updates its spinner or the shared progress line.
     pub(super) fn begin(&mut self, host: &str, task: &str, tally: &Tally) {
-        let many = self.hosts > FEW;
+        let many = self.hosts > MAX_HOST_SPINNERS;
         let bars = &self.bars;
         let own = self.terminal && !many;
         let active = self.active.entry(host.to_owned()).or_insert_with(|| Active {
@@ -105,7 +107,7 @@ impl Progress {
         }
     }
 
-    /// Ends the line for all hosts.
+    /// Removes the shared progress line.
     pub(super) fn finish(&mut self) {
         if let Some(bar) = self.all.take() {
             bar.finish_and_clear();
@@ -113,12 +115,13 @@ impl Progress {
         }
     }
 
-    /// Writes the line for all hosts: how many have passed the task that the last ones are at, and who these are.
+    /// Updates the shared progress line: how many hosts have finished the oldest open task, and
+    /// which have not.
     fn refresh(&mut self, tally: &Tally) {
         let Some((task, passed, hosts, behind)) = tally.progress().or_else(|| self.initial_progress()) else { return };
         let left = hosts - passed;
-        // The last hosts of a task are always named.
-        if self.all.is_some() && left > behind.len() && self.refreshed.elapsed() < REFRESH {
+        // Never throttle the update that names the last remaining hosts.
+        if self.all.is_some() && left > behind.len() && self.refreshed.elapsed() < REFRESH_INTERVAL {
             return;
         }
         let more = if left > behind.len() { ", …" } else { "" };

@@ -1,25 +1,26 @@
-//! What hosts did, task by task: those that came to the same share a line, which is told once all have passed the task.
+//! Groups results by task. Hosts with the same result share a line, which is printed once all hosts
+//! have finished the task.
 
 use crate::report::alike::common;
 use indexmap::IndexMap;
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::time::Duration;
 
-/// How many hosts are named one by one.
-const FEW: usize = 3;
+/// The maximum number of hosts listed by name.
+const MAX_NAMED_HOSTS: usize = 3;
 
-/// What is told of a task on a host.
+/// The output for a task's result on one host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Told {
-    /// True if it did not go well: what did stands first.
+    /// True if the task failed. Failures are printed last.
     pub(super) troubled: bool,
-    /// How it ended, painted and aligned.
+    /// The status label, coloured and aligned.
     pub(super) mark: String,
-    /// The task, and where it ran if that was elsewhere.
+    /// The task's name, and its delegate host if any.
     pub(super) task: String,
-    /// What else is to be said, below it.
+    /// Details to print below the line.
     pub(super) text: String,
-    /// How long it took.
+    /// The task's duration.
     pub(super) elapsed: Duration,
 }
 
@@ -31,27 +32,27 @@ impl Told {
     }
 }
 
-/// Hosts of which the same is told.
+/// Hosts that share a result line.
 #[derive(Debug)]
 struct Line {
     hosts: Vec<String>,
     told: Told,
 }
 
-/// What is told of a task, by what hosts have in common.
+/// A task's result lines, keyed by status, task and normalised details.
 type Lines = IndexMap<(String, String, String), Line>;
 
-/// The tasks of a play that some of its hosts have not passed yet.
+/// The tasks of a play that some of its hosts have not finished yet.
 #[derive(Debug, Default)]
 pub(super) struct Tally {
-    /// The hosts of the play, each with the number of the last task that it passed.
+    /// The play's hosts, each with the number of the last task that it finished.
     hosts: HashMap<String, usize>,
-    /// The numbers of tasks, in the order in which they were first seen.
+    /// Sequence numbers of tasks, in order of first appearance.
     numbers: HashMap<u32, usize>,
-    /// The tasks that are not told yet, with their names; the first one has the number `told`.
+    /// The unprinted tasks and their names. The first has the number `told`.
     open: VecDeque<(String, Lines)>,
     told: usize,
-    /// The hosts that have not passed the first of them.
+    /// The hosts that have not finished the first unprinted task.
     behind: HashSet<String>,
 }
 
@@ -84,7 +85,7 @@ impl Tally {
         let mut lines = Vec::new();
         match (told, number.checked_sub(self.told)) {
             (Some(told), Some(at)) => add(&mut self.open[at].1, host, told),
-            // The others went ahead without it.
+            // The task was already printed without this host.
             (Some(told), None) => {
                 let mut alone = Lines::new();
                 add(&mut alone, host, told);
@@ -120,7 +121,7 @@ impl Tally {
     /// Returns `None` if no task is pending.
     pub(super) fn progress(&self) -> Option<(&str, usize, usize, Vec<&str>)> {
         let (name, _) = self.open.front()?;
-        let mut behind: Vec<&str> = self.behind.iter().map(String::as_str).take(FEW).collect();
+        let mut behind: Vec<&str> = self.behind.iter().map(String::as_str).take(MAX_NAMED_HOSTS).collect();
         behind.sort_unstable();
         Some((name, self.hosts.len() - self.behind.len(), self.hosts.len(), behind))
     }
@@ -132,16 +133,16 @@ fn add(lines: &mut Lines, host: &str, told: Told) {
     let key = (told.mark.clone(), told.task.clone(), common(&told.text, host));
     let line = lines.entry(key).or_insert_with(|| Line { hosts: Vec::new(), told: told.clone() });
     let elapsed = line.told.elapsed.max(told.elapsed);
-    // Hosts come to their ends in any order: the first by name speaks for all.
-    if line.hosts.iter().all(|other| by_name(host, other).is_lt()) {
+    // Hosts finish in any order, so use the text of the first host by name.
+    if line.hosts.iter().all(|other| compare_host_names(host, other).is_lt()) {
         line.told = told;
     }
     line.told.elapsed = elapsed;
     line.hosts.push(host.to_owned());
 }
 
-/// The order in which people count hosts: `web-2` before `web-10`.
-fn by_name(a: &str, b: &str) -> std::cmp::Ordering {
+/// Compares host names in natural order: `web-2` before `web-10`.
+fn compare_host_names(a: &str, b: &str) -> std::cmp::Ordering {
     (a.len(), a).cmp(&(b.len(), b))
 }
 
@@ -149,11 +150,11 @@ fn by_name(a: &str, b: &str) -> std::cmp::Ordering {
 fn render_lines(lines: Lines) -> Vec<String> {
     let line = |Line { mut hosts, told }: Line| {
         let count = hosts.len();
-        hosts.sort_by(|a, b| by_name(a, b));
-        told.line(&if count > FEW { format!("{count} hosts") } else { hosts.join(", ") })
+        hosts.sort_by(|a, b| compare_host_names(a, b));
+        told.line(&if count > MAX_NAMED_HOSTS { format!("{count} hosts") } else { hosts.join(", ") })
     };
     let mut lines: Vec<Line> = lines.into_values().collect();
-    // Hosts come to their ends in any order.
+    // Sort for stable output, since hosts finish in any order.
     lines.sort_by(|a, b| (a.told.troubled, &a.told.mark, &a.told.text).cmp(&(b.told.troubled, &b.told.mark, &b.told.text)));
     lines.into_iter().map(line).collect()
 }
@@ -178,7 +179,7 @@ mod tests {
             assert_eq!(tally.pass(host, 7, "Copy", told("changed", ""), false), Vec::<String>::new());
         }
         assert_eq!(tally.progress(), Some(("Copy", 4, 5, vec!["h4"])));
-        // One that is ahead does not make the others wait.
+        // A host that is ahead does not delay the others.
         assert_eq!(tally.pass("h1", 8, "Next", None, false), Vec::<String>::new());
         let lines = tally.pass("h4", 7, "Copy", told("failed", "\nh4 has no room"), true);
         assert_eq!(lines, ["changed  4 hosts  Copy  0.0s", "failed  h4  Copy  0.0s\nh4 has no room"]);
@@ -191,7 +192,7 @@ mod tests {
         tally.begin(&hosts(2));
         assert_eq!(tally.pass("h1", 1, "Copy", told("changed", ""), false), Vec::<String>::new());
         assert_eq!(tally.pass("h2", 2, "Later", told("changed", ""), false), ["changed  h1  Copy  0.0s"]);
-        // It is told late rather than not at all.
+        // A late result is still printed.
         assert_eq!(tally.pass("h2", 1, "Copy", told("ok", ""), false), ["ok  h2  Copy  0.0s"]);
         assert_eq!(tally.end(), ["changed  h2  Copy  0.0s"]);
         assert_eq!(tally.end(), Vec::<String>::new());

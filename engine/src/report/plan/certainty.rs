@@ -1,7 +1,7 @@
-//! How much of a plan is certain, and which tasks decide the rest.
+//! Measures how much of a plan is certain, and which tasks cause the unknowns.
 //!
-//! A reason why something is not known names a registered result, a package or a command of an earlier task of the host. If that task is not
-//! known either, what decides it decides both.
+//! The reason for an unknown names a registered result, package or command from an earlier task on
+//! the host. If that task is also unknown, both are attributed to its cause.
 
 use super::outline::Source;
 use crate::plan::{Plan, PlannedChange, PlannedTask, Row};
@@ -9,19 +9,19 @@ use indexmap::IndexMap;
 use modules::change::Action;
 use std::collections::HashMap;
 
-/// How many tasks are named that decide others.
-const NAMED: usize = 5;
+/// The maximum number of tasks listed as causes.
+const MAX_LISTED_CAUSES: usize = 5;
 
 /// How much of a plan is certain.
 pub(crate) struct Certainty<'a> {
-    /// Entries that are known, and those that are not.
+    /// The numbers of known and unknown entries.
     known: usize,
     open: usize,
     /// Entries whose result is known, but which an earlier task may have made unnecessary.
     tentative: usize,
-    /// Tasks by how many entries they decide, the most first.
+    /// The tasks that cause unknown entries, with their counts, in descending order.
     deciding: Vec<(Source<'a>, usize)>,
-    /// What decides each row, by its address.
+    /// The cause of each unknown row, keyed by the row's address.
     decided: HashMap<*const Row, Source<'a>>,
 }
 
@@ -32,7 +32,7 @@ impl<'a> Certainty<'a> {
         let mut counts: IndexMap<Source<'a>, usize> = IndexMap::new();
         let mut decided = HashMap::new();
         for host in plan.hosts() {
-            let mut earlier = Earlier::default();
+            let mut earlier = EarlierEffects::default();
             for (task, row) in plan.of_host(host) {
                 let own = Source::of(task, folder);
                 let source = if row.is_unknown() { row.reason.as_deref().and_then(|why| earlier.named(why)).unwrap_or(own) } else { own };
@@ -63,8 +63,8 @@ impl<'a> Certainty<'a> {
         let Certainty { known, open, tentative, deciding, .. } = self;
         let all = known + open + tentative;
         let line = |(task, count): &(Source<'a>, usize)| format!("{} decides {count} of {open}", source(*task));
-        let mut lines: Vec<String> = deciding.iter().take(NAMED).map(line).collect();
-        let others = deciding.get(NAMED..).unwrap_or_default();
+        let mut lines: Vec<String> = deciding.iter().take(MAX_LISTED_CAUSES).map(line).collect();
+        let others = deciding.get(MAX_LISTED_CAUSES..).unwrap_or_default();
         if !others.is_empty() {
             let count: usize = others.iter().map(|(_, count)| count).sum();
             lines.push(format!("{} more task{} {count} of {open}", others.len(), if others.len() == 1 { " decides" } else { "s decide" }));
@@ -83,15 +83,16 @@ fn count_tentative(row: &Row) -> usize {
     row.changes.chunk_by(is_same_entry).filter(|entry| entry.iter().any(is_tentative)).count()
 }
 
-/// What a host's tasks so far have made that reasons name, each with the task that decides it.
+/// The registered results, packages and commands of a host's earlier tasks, each with the task that
+/// determines it.
 #[derive(Default)]
-struct Earlier<'a> {
+struct EarlierEffects<'a> {
     results: HashMap<&'a str, Source<'a>>,
     packages: HashMap<&'a str, Source<'a>>,
     commands: HashMap<&'a str, Source<'a>>,
 }
 
-impl<'a> Earlier<'a> {
+impl<'a> EarlierEffects<'a> {
     /// Records `source` as the origin of the task's registered variable, installed packages and commands.
     fn add(&mut self, task: &'a PlannedTask, row: &'a Row, source: Source<'a>) {
         if let Some(name) = &task.register {

@@ -1,7 +1,8 @@
-//! A plan, or what became of an apply, as one page for browsers: it holds all it needs and fetches nothing.
+//! Renders a plan or an apply result as a self-contained HTML page that fetches nothing.
 //!
-//! Names and texts of hosts reach the page as JSON in a data block, escaped so that none can end it, and its script puts them into the page
-//! as text only. The page's policy names its script by digest, so that no other could run even so.
+//! Names and text from hosts are embedded as JSON in a data block, escaped so that they cannot
+//! close it, and the page's script inserts them only as text. As a second defence, the Content
+//! Security Policy allows only that script, by hash.
 
 mod data;
 mod timeline;
@@ -21,15 +22,15 @@ const PAGE: &str = include_str!("html/page.html");
 const STYLE: &str = include_str!("html/page.css");
 const SCRIPT: &str = include_str!("html/page.js");
 
-/// What a page shows.
+/// The contents of a page.
 pub struct Page<'a> {
-    /// What is planned, or was done.
+    /// The planned or applied changes.
     pub plan: &'a Plan,
-    /// Where it comes from, in one line.
+    /// A one-line description of the plan's origin.
     pub about: String,
-    /// The graph as SVG, where it was compiled.
+    /// The graph as SVG, if it was compiled.
     pub graph: Option<String>,
-    /// When what ran, after an apply.
+    /// The task timings, after an apply.
     pub timeline: Option<Timed>,
 }
 
@@ -64,7 +65,7 @@ impl Page<'_> {
                 script_digest => digest(SCRIPT),
             },
         );
-        // The template is part of the program, and everything that it names is given: it renders.
+        // The template is built in and all its variables are set, so rendering should not fail.
         page.unwrap_or_else(|e| e.to_string())
     }
 }

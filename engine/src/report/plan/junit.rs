@@ -1,7 +1,8 @@
-//! A plan as JUnit XML, which every CI system shows: a suite for each play, a case for each task on a host.
+//! Renders a plan as JUnit XML for CI systems: one suite per play, and one test case per task and
+//! host.
 //!
-//! The format has no formal standard; this keeps to what Jenkins and GitLab read: `testsuites`, `testsuite`, `testcase` with `failure`,
-//! `skipped` and `system-out`.
+//! The format has no formal standard, so this uses only what Jenkins and GitLab read: `testsuites`,
+//! `testsuite`, and `testcase` with `failure`, `skipped` and `system-out`.
 
 use crate::event::Status;
 use crate::plan::{Plan, PlannedChange, Row};
@@ -9,7 +10,7 @@ use crate::report::legible::xml;
 use modules::change::Action;
 use std::fmt::Write;
 
-/// The plan as XML.
+/// Renders the plan as XML.
 pub fn render(plan: &Plan) -> String {
     let mut out = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"engine plan\">\n");
     for play in &plan.plays {

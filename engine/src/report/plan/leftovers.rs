@@ -1,19 +1,19 @@
-//! What stays on hosts though nothing declares it any more, in a few words.
+//! Summarises the resources that remain on hosts but are no longer declared.
 
 use crate::plan::Left;
 use indexmap::IndexSet;
 
-/// How many are named.
-const FEW: usize = 5;
+/// The maximum number of resources listed by name.
+const MAX_LISTED_RESOURCES: usize = 5;
 
-/// Returns a message on resources that stay on hosts though undeclared, with a hint at `--prune`, or `None` if there are none. The text is
-/// not escaped.
+/// Returns a message about undeclared resources that remain on hosts, with a hint to use `--prune`;
+/// `None` if there are none. The text is not escaped.
 pub(crate) fn told(left: &[Left]) -> Option<String> {
-    // Two tasks may have declared the same.
+    // Two tasks may have declared the same resource.
     let count: usize = left.iter().map(|left| left.resources.iter().collect::<IndexSet<_>>().len()).sum();
     let names: IndexSet<&str> = left.iter().flat_map(|left| &left.resources).map(String::as_str).collect();
-    let more = names.len().saturating_sub(FEW);
-    let mut named = names.into_iter().take(FEW).collect::<Vec<_>>().join(", ");
+    let more = names.len().saturating_sub(MAX_LISTED_RESOURCES);
+    let mut named = names.into_iter().take(MAX_LISTED_RESOURCES).collect::<Vec<_>>().join(", ");
     if more > 0 {
         named += &format!(" and {more} more");
     }

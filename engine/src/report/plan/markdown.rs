@@ -1,4 +1,5 @@
-//! A plan as Markdown, for a comment on a pull request: hosts with the same changes together, details folded.
+//! Renders a plan as Markdown for a pull request comment. Hosts with the same changes are grouped,
+//! and details are collapsed.
 
 use super::outline;
 use super::outline::{Entry, Group, Outline, Source, TaskSummary};
@@ -11,13 +12,14 @@ use crate::report::legible::markdown::{code, fenced, within_html, words};
 use modules::change::Action;
 use std::fmt::Write;
 
-/// First line of every such text: who finds it in a comment of theirs replaces that comment.
+/// The first line of every rendered plan, used to find and replace an earlier comment.
 pub const MARKER: &str = "<!-- engine plan -->";
 
-/// How many waves of a play are told one by one.
-const WAVES: usize = 20;
+/// The maximum number of waves listed per play.
+const MAX_LISTED_WAVES: usize = 20;
 
-/// The plan in at most `most` bytes: every host is named, what does not fit of the details is counted.
+/// Renders the plan in at most `most` bytes. Every host is named; details that do not fit are only
+/// counted.
 pub fn render(plan: &Plan, most: usize) -> String {
     let outline = Outline::of(plan);
     let all = outline.sections(|told, task, row| render_task(&outline, told, task, row));
@@ -37,8 +39,8 @@ pub fn render(plan: &Plan, most: usize) -> String {
     for rollout in rolling_update::of(plan) {
         let _ = writeln!(head, "\n**{}**. {}\n", words(&rollout.title()), words(&rollout.rule));
         let Rollout { waves, .. } = rollout;
-        let more = waves.len().saturating_sub(WAVES);
-        for (number, hosts) in waves.iter().take(WAVES).enumerate() {
+        let more = waves.len().saturating_sub(MAX_LISTED_WAVES);
+        for (number, hosts) in waves.iter().take(MAX_LISTED_WAVES).enumerate() {
             let _ = writeln!(head, "{}. {}", number + 1, words(hosts));
         }
         if more > 0 {
@@ -56,9 +58,9 @@ pub fn render(plan: &Plan, most: usize) -> String {
         true => notes,
         false => format!("{notes}\nNo changes: {}\n", words(&ranges(&all.silent))),
     };
-    // Headings come first: what is left is for the details, in order.
+    // Reserve space for the headings, then fill the rest with details in order.
     let mut left = most.saturating_sub(head.len() + tail.len() + sections.iter().map(Section::least).sum::<usize>());
-    // What fails or goes is told before all else, wherever it stands.
+    // Failures and removals get space first, whichever section they are in.
     let mut reserve = |section: &Section| {
         let own = section.alarming().min(left);
         left -= own;
@@ -80,10 +82,10 @@ struct Section {
     body: String,
 }
 
-/// What a section takes beside its title and details.
-const AROUND: usize = "\n<details><summary></summary>\n\n\n\n</details>\n".len();
-/// What the note on left-out lines takes at most.
-const NOTE: usize = 60;
+/// The size of a section's markup, excluding its title and details.
+const SECTION_MARKUP_BYTES: usize = "\n<details><summary></summary>\n\n\n\n</details>\n".len();
+/// The maximum size of the note about omitted lines.
+const MAX_OMISSION_NOTE_BYTES: usize = 60;
 
 impl Section {
     fn new(hosts: &[&str], body: String) -> Section {
@@ -93,7 +95,7 @@ impl Section {
 
     /// Returns the bytes that the section takes even when all its details are left out.
     fn least(&self) -> usize {
-        self.title.len() + AROUND + NOTE.min(self.body.len())
+        self.title.len() + SECTION_MARKUP_BYTES + MAX_OMISSION_NOTE_BYTES.min(self.body.len())
     }
 
     /// Returns the size in bytes of the section's failures and removals.
@@ -104,13 +106,13 @@ impl Section {
     /// Returns the section's body cut to `left` bytes of whole resources, plus a note on how many are left out. Failures and removals are
     /// kept first.
     fn body_within(&self, left: usize) -> String {
-        let room = left + NOTE.min(self.body.len());
+        let room = left + MAX_OMISSION_NOTE_BYTES.min(self.body.len());
         if self.body.len() <= room {
             return self.body.trim_end().to_string();
         }
         let resources = resources(&self.body);
         let mut chosen = vec![false; resources.len()];
-        let mut room = room.saturating_sub(NOTE);
+        let mut room = room.saturating_sub(MAX_OMISSION_NOTE_BYTES);
         for first in [true, false] {
             for (at, resource) in resources.iter().enumerate().filter(|(_, resource)| fails_or_removes(resource) == first) {
                 let Some(left) = room.checked_sub(resource.len()) else { break };
@@ -129,12 +131,12 @@ fn fails_or_removes(resource: &str) -> bool {
     resource.lines().any(|line| line.starts_with("- **remove** ") || line.starts_with("- **failed"))
 }
 
-/// A text in parts of one resource each; a heading belongs to what comes next.
+/// Splits a body into one part per resource. A heading stays with the resource that follows it.
 fn resources(body: &str) -> Vec<&str> {
     let (mut parts, mut start, mut at) = (Vec::new(), 0, 0);
     let (mut has_item, mut is_over) = (false, false);
     for line in body.split_inclusive('\n') {
-        // What belongs to an item stands further right.
+        // An item's continuation lines are indented.
         let is_item = line.starts_with("- ");
         if at > start && (is_item && has_item || is_over) {
             parts.push(&body[start..at]);
@@ -165,7 +167,8 @@ fn render_group(at: usize, group: Group<'_>, told: &[&TaskSummary<'_>]) -> Strin
     let mut out = String::new();
     for one in told {
         if !heading.is_empty() {
-            // A line's end that stays one, in the same paragraph: who cuts between resources keeps them together.
+            // A hard line break keeps the heading in the same paragraph, so truncation cannot
+            // separate it from its resource.
             let _ = writeln!(out, "{}\\", std::mem::take(&mut heading));
         }
         let _ = writeln!(out, "{}\n{}", from(one.task), one.said);
@@ -189,7 +192,7 @@ fn render_task(outline: &Outline<'_>, told: &TaskSummary<'_>, task: &PlannedTask
     if row.failed {
         return out;
     }
-    // What is not known has no heading of its own: its task stands behind it, once.
+    // Unknown results have no task heading, so the task is appended to their first line.
     let mut from = if row.is_unknown() { format!(" — {}", from(told.task)) } else { String::new() };
     if row.is_unknown() && row.changes.is_empty() {
         let about = outline::split(reason).0;
@@ -247,7 +250,8 @@ fn resource(out: &mut String, outline: &Outline<'_>, change: &PlannedChange, row
     let _ = write!(out, "- {}{}{name}{doubt}{note}{short}{from}\n{script}{texts}{long}", verb(change.action, row), words(&change.kind));
 }
 
-/// Hosts' names; neighbours that differ only by a counting number as an inventory writes them: `node[1:9]`.
+/// Joins host names, collapsing consecutively numbered names into inventory ranges such as
+/// `node[1:9]`.
 pub(crate) fn ranges(hosts: &[&str]) -> String {
     let mut parts: Vec<String> = Vec::new();
     let mut rest = hosts;
@@ -255,14 +259,14 @@ pub(crate) fn ranges(hosts: &[&str]) -> String {
         let mut last = *first;
         let mut count = 1;
         for next in more {
-            if follows(last, next).is_none() {
+            if is_successor(last, next).is_none() {
                 break;
             }
             (last, count) = (next, count + 1);
         }
-        match counted(first).filter(|_| count > 2) {
+        match split_at_last_number(first).filter(|_| count > 2) {
             Some((before, number, after)) => {
-                let (_, end, _) = counted(last).unwrap_or((before, number, after));
+                let (_, end, _) = split_at_last_number(last).unwrap_or((before, number, after));
                 parts.push(format!("{before}[{number}:{end}]{after}"));
                 rest = &rest[count..];
             }
@@ -275,16 +279,16 @@ pub(crate) fn ranges(hosts: &[&str]) -> String {
     parts.join(", ")
 }
 
-/// What stands before a name's last number, the number, and what follows it.
-fn counted(name: &str) -> Option<(&str, &str, &str)> {
+/// Splits a name around its last number: prefix, number and suffix.
+fn split_at_last_number(name: &str) -> Option<(&str, &str, &str)> {
     let end = name.rfind(|c: char| c.is_ascii_digit())? + 1;
     let start = name[..end].rfind(|c: char| !c.is_ascii_digit()).map_or(0, |at| at + name[at..].chars().next().map_or(1, char::len_utf8));
     Some((&name[..start], &name[start..end], &name[end..]))
 }
 
 /// Returns `Some` if `next` is the name `one` with its last number increased by one and the same zero padding.
-fn follows(one: &str, next: &str) -> Option<()> {
-    let (a, b) = (counted(one)?, counted(next)?);
+fn is_successor(one: &str, next: &str) -> Option<()> {
+    let (a, b) = (split_at_last_number(one)?, split_at_last_number(next)?);
     let (x, y): (u64, u64) = (a.1.parse().ok()?, b.1.parse().ok()?);
     let padded = a.1.len() == b.1.len() || !a.1.starts_with('0') && !b.1.starts_with('0');
     (a.0 == b.0 && a.2 == b.2 && x.checked_add(1) == Some(y) && padded).then_some(())

@@ -1,4 +1,4 @@
-//! Plans for people and for programs: as text, Markdown, HTML and JUnit.
+//! Renders plans as text, Markdown, HTML and JUnit XML.
 
 pub(crate) mod certainty;
 pub mod html;

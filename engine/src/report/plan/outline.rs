@@ -1,5 +1,6 @@
-//! The order in which people read a plan, whatever it is written in: hosts that share a change stand together, changes under their role and
-//! task, and what is known only after apply under its reason.
+//! The format-independent structure of a rendered plan. Hosts that share a change are grouped,
+//! changes are listed under their role and task, and results known only after apply are listed
+//! under their reason.
 
 use super::certainty::Certainty;
 use crate::plan::unified_diff::unified;
@@ -13,34 +14,35 @@ use std::borrow::Cow;
 use std::collections::HashMap;
 use std::hash::Hash;
 
-/// Of a task that makes more resources on a host than this, as an archive that is unpacked, the first ones are shown.
+/// If a task changes more resources than this on a host, as when unpacking an archive, its list of
+/// new resources is truncated.
 const MANY: usize = 200;
-/// How many that is.
+/// The number of new resources shown in a truncated list.
 const FIRST: usize = 20;
-/// Longer values have a line of their own.
+/// Longer values get their own line.
 pub(crate) const SHORT: usize = 60;
-/// How a value is written that a plan cannot know.
-const OPEN: &str = "(known after apply)";
+/// The placeholder for a value that a plan cannot know.
+const KNOWN_AFTER_APPLY: &str = "(known after apply)";
 
-/// What a plan says of a task on a host; equal where it reads the same.
+/// A task's rendered result on one host. Summaries are equal if they render the same.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct TaskSummary<'a> {
-    /// What it stands under.
+    /// The heading it appears under.
     pub(crate) group: Group<'a>,
     /// The task.
     pub(crate) task: Source<'a>,
-    /// True if it failed there.
+    /// True if the task failed on the host.
     pub(crate) failed: bool,
-    /// The changes, as they are written.
+    /// The rendered changes.
     pub(crate) said: String,
 }
 
-/// A task as people find it.
+/// A task's name and location, for display.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Source<'a> {
-    /// Its name, without its role.
+    /// The task's name, without its role.
     pub(crate) name: &'a str,
-    /// `file:line`, short.
+    /// The shortened `file:line`.
     pub(crate) place: &'a str,
 }
 
@@ -51,30 +53,30 @@ impl<'a> Source<'a> {
     }
 }
 
-/// What tasks stand under.
+/// The heading that tasks are grouped under.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Group<'a> {
-    /// Their play.
+    /// Tasks directly in the play.
     Play,
-    /// Their role.
+    /// Tasks of a role.
     Role(&'a str),
-    /// What the project no longer declares.
+    /// Resources that the project no longer declares.
     Undeclared,
-    /// Why nobody knows yet what they do, and the task that decides it.
+    /// Tasks that are known only after apply: the reason, and the task that causes it.
     Open(&'a str, Option<Source<'a>>),
 }
 
-/// Hosts, and the numbers of what is told of exactly these.
+/// A set of hosts, and the indices of the entries that exactly these hosts share.
 pub(crate) struct Section<'a> {
     pub(crate) hosts: Vec<&'a str>,
     pub(crate) told: Vec<usize>,
 }
 
-/// What is told of hosts, each of it once.
+/// The deduplicated entries of all hosts, grouped into sections.
 pub(crate) struct Sections<'a, T> {
     pub(crate) told: IndexSet<T>,
     pub(crate) sections: Vec<Section<'a>>,
-    /// Hosts of which there is nothing to tell.
+    /// Hosts with nothing to report.
     pub(crate) silent: Vec<&'a str>,
 }
 
@@ -87,7 +89,7 @@ impl<'a, T: Hash + Eq> Sections<'a, T> {
             if all.is_empty() {
                 silent.push(host);
             }
-            // What happens twice on a host is told twice.
+            // An entry that occurs twice on a host is listed twice.
             let mut times: HashMap<usize, usize> = HashMap::new();
             for one in all {
                 let (number, _) = told.insert_full(one);
@@ -107,18 +109,19 @@ impl<'a, T: Hash + Eq> Sections<'a, T> {
     }
 }
 
-/// A plan with what is asked of all of it.
+/// A plan, with the plan-wide data needed to render it.
 pub(crate) struct Outline<'a> {
     plan: &'a Plan,
-    /// From where on places are told.
+    /// The prefix to strip from task locations.
     folder: &'a str,
     pub(crate) certainty: Certainty<'a>,
-    /// What may bring resources before tasks do: told once, and by its number wherever it holds.
+    /// Things that may create a resource before its task does. Each is printed once, as a numbered
+    /// footnote.
     bringing: IndexSet<&'a str>,
 }
 
 impl<'a> Outline<'a> {
-    /// Prepares a plan for rendering, with task locations relative to the project's folder.
+    /// Prepares a plan for rendering, with task locations relative to the project directory.
     pub(crate) fn of(plan: &'a Plan) -> Outline<'a> {
         Outline::from(plan, folder(plan))
     }
@@ -177,12 +180,13 @@ impl<'a> Outline<'a> {
     }
 }
 
-/// The numbers of a text: as it is, and without the host's name if that stands in it.
-type Numbers = (usize, Option<usize>);
+/// The indices of a summary: unchanged, and with the host's name replaced if it occurs.
+type SummaryIndices = (usize, Option<usize>);
 
-/// Where changes of several hosts only differ by the host's own name, it is written as playbooks have it, so that they stand together.
+/// Replaces each host's name with `{{ inventory_hostname }}` if that lets more hosts share a
+/// summary.
 fn share_names<'a>(all: impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)>) -> impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)> {
-    // Each text is kept once, with how many hosts have it: there may be thousands of them.
+    // Store each summary once with its host count, since there may be thousands of hosts.
     let mut texts: IndexMap<TaskSummary<'a>, usize> = IndexMap::new();
     let mut keep = |told: TaskSummary<'a>| {
         let entry = texts.entry(told);
@@ -191,15 +195,15 @@ fn share_names<'a>(all: impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)>) -
         number
     };
     let mut number = |host: &str, told: TaskSummary<'a>| {
-        // Addresses say no more than names where nobody answers.
+        // In failures, such as for unreachable hosts, IP addresses are normalised too.
         let said = if told.failed { Some(common(&told.said, host)) } else { without_name(&told.said, host) };
         let named = said.map(|said| keep(TaskSummary { said, ..told }));
         (keep(told), named)
     };
-    let hosts: Vec<(&str, Vec<Numbers>)> =
+    let hosts: Vec<(&str, Vec<SummaryIndices>)> =
         all.map(|(host, tasks)| (host, tasks.into_iter().map(|told| number(host, told)).collect())).collect();
     hosts.into_iter().map(move |(host, tasks)| {
-        let chosen = |(own, named): Numbers| named.filter(|named| texts[*named] > texts[own]).unwrap_or(own);
+        let chosen = |(own, named): SummaryIndices| named.filter(|named| texts[*named] > texts[own]).unwrap_or(own);
         (host, tasks.into_iter().filter_map(|task| texts.get_index(chosen(task)).map(|(told, _)| told.clone())).collect())
     })
 }
@@ -220,7 +224,8 @@ pub(crate) fn grouped<'t, 'a>(told: Vec<&'t TaskSummary<'a>>) -> Vec<(Group<'a>,
     groups
 }
 
-/// A task's role and its own name. A name may hold a colon of its own: its place tells whether a role's stands before it.
+/// Splits a task's name into role and name. A name can itself contain a colon, so the prefix is
+/// only a role if it appears in the task's path.
 pub(crate) fn role(task: &PlannedTask) -> (Option<&str>, &str) {
     let named = task.name.split_once(" : ").filter(|(role, _)| {
         let last = role.rsplit(['/', '.']).next().unwrap_or(role);
@@ -229,13 +234,14 @@ pub(crate) fn role(task: &PlannedTask) -> (Option<&str>, &str) {
     named.map_or((None, &task.name), |(role, name)| (Some(role), name))
 }
 
-/// The folder that all places of a plan have in common, the project's, if they are absolute. Relative ones are short already.
+/// Returns the directory common to all task locations, which is the project's, if they are
+/// absolute. Relative locations are already short.
 fn folder(plan: &Plan) -> &str {
     let places = || plan.plays.iter().flat_map(|play| &play.tasks).map(|task| task.place.as_str());
     if places().any(|place| !place.starts_with('/')) {
         return "";
     }
-    // Of a role's file the folder above `roles` counts, also where nothing else is told.
+    // For a role's file, use the directory above `roles`, even if the plan contains no other files.
     let project = |place| -> &str {
         let place: &str = place;
         &place[..place.find("/roles/").or_else(|| place.rfind('/')).map_or(0, |at| at + 1)]
@@ -257,13 +263,14 @@ pub(crate) fn split(reason: &str) -> (&str, &str) {
     first.and_then(|reason| reason.rsplit_once(" (")).unwrap_or(("", reason))
 }
 
-/// One thing that a task does on a host.
+/// One entry in the list of a task's changes on a host.
 pub(crate) enum Entry<'a> {
     /// A resource.
     Change(&'a PlannedChange),
-    /// Packages that are installed, or get another version, together; and how many more come since these need them.
+    /// Packages that are installed or change version together, and the number of additional
+    /// dependencies.
     Packages(Action, Vec<&'a PlannedChange>, usize),
-    /// How many more of which kinds there are.
+    /// A count of the omitted resources by kind.
     More(String),
 }
 
@@ -271,13 +278,13 @@ pub(crate) enum Entry<'a> {
 /// very long lists of new resources are only counted.
 pub(crate) fn entries(changes: &[PlannedChange], all: bool) -> Vec<Entry<'_>> {
     let mut entries: Vec<Entry<'_>> = Vec::new();
-    // What goes or changes, and every text, is always told. A digest is none.
+    // Always show removals, updates and text content. A digest does not count as text.
     let is_digest = |field: &PlannedField| matches!(field.before, Value::Null) && field.after.as_str().is_some_and(is_shown_digest);
     let is_text = |field: &PlannedField| text(field).is_some() && !is_digest(field);
     let counts = |change: &PlannedChange| change.action == Action::Create && !change.fields.iter().any(is_text);
     let (mut made, mut left) = (0, IndexMap::<&str, usize>::new());
     for change in changes {
-        if is_version(change) {
+        if is_package_version_change(change) {
             let same = entries.iter().position(|entry| matches!(entry, Entry::Packages(action, ..) if *action == change.action));
             let at = same.unwrap_or(entries.len());
             if same.is_none() {
@@ -302,18 +309,20 @@ pub(crate) fn entries(changes: &[PlannedChange], all: bool) -> Vec<Entry<'_>> {
     entries
 }
 
-/// Returns true if a package comes or gets another version, and no more is to be said of it. What goes has an entry of its own.
-fn is_version(change: &PlannedChange) -> bool {
+/// Returns true if the change only installs a package or changes its version. Removals get their
+/// own entries.
+fn is_package_version_change(change: &PlannedChange) -> bool {
     let version = || matches!(change.fields.as_slice(), [field] if field.name == "version");
     change.kind == "package" && matches!(change.action, Action::Create | Action::Update) && version()
 }
 
-/// Returns the script of a `Run` change if it has several lines, else `None`: no other name is written so.
+/// Returns the script of a `Run` change if it has several lines. No other name is rendered on
+/// multiple lines.
 pub(crate) fn script(change: &PlannedChange) -> Option<&str> {
     Some(change.name.as_str()).filter(|name| change.action == Action::Run && name.trim_end().contains('\n'))
 }
 
-/// A package with its version.
+/// Formats a package with its version.
 pub(crate) fn package(change: &PlannedChange) -> String {
     let Some(PlannedField { before, after, .. }) = change.fields.first() else { return change.name.clone() };
     match change.action {
@@ -333,7 +342,7 @@ pub(crate) fn values(action: Action, field: &PlannedField) -> (Option<String>, S
     let told = |value: &Value| match value {
         Value::Null => "(none)".to_owned(),
         value if value.as_str() == Some("") => "(empty)".to_owned(),
-        // As playbooks are written, not as Python shows it.
+        // Use playbook syntax rather than Python's.
         Value::Bool(_) | Value::List(_) | Value::Map(_) => value.to_json().to_string(),
         value => value.to_string(),
     };
@@ -344,8 +353,8 @@ pub(crate) fn values(action: Action, field: &PlannedField) -> (Option<String>, S
     }
 }
 
-/// The unified diff of an attribute that is a text of several lines, or a list or dictionary that is long: that is shown as YAML, below the
-/// attribute's name.
+/// Returns the unified diff of a multi-line string attribute, or of a long list or dictionary
+/// rendered as YAML under the attribute's name.
 pub(crate) fn diff(field: &PlannedField) -> Option<Cow<'_, str>> {
     if let Some(diff) = &field.diff {
         return Some(diff.into());
@@ -361,12 +370,13 @@ pub(crate) fn diff(field: &PlannedField) -> Option<Cow<'_, str>> {
     if !is_long(before) && !is_long(&field.after) {
         return None;
     }
-    // What differs only in what is not shown is told by its values.
+    // If the rendered YAML is identical, fall back to showing the values.
     Some(unified(&yaml(before)?, &yaml(&field.after)?)).filter(|diff| !diff.is_empty()).map(Cow::Owned)
 }
 
-/// Returns a field's diff, or a file's `content`, as `+` and `-` lines; a text added or removed whole has no hunk header. Returns `None` if
-/// the field is to be shown as plain values.
+/// Returns a field's diff, or a file's `content`, as `+` and `-` lines. Content that is added or
+/// removed entirely has no hunk header. Returns `None` if the field should be shown as plain
+/// values.
 pub(crate) fn text(field: &PlannedField) -> Option<String> {
     if let Some(diff) = diff(field) {
         let (head, lines) = diff.split_once('\n').unwrap_or(("", &diff));
@@ -378,7 +388,7 @@ pub(crate) fn text(field: &PlannedField) -> Option<String> {
         Value::Null => Some(String::new()),
         _ => None,
     };
-    // What becomes of lines that nobody knows is told in words.
+    // Changes to lines of unknown content are described in words instead.
     let is_told = field.partial == Some(Partial::Lines);
     if field.name != "content" || is_told || is_open(&field.after) || field.after.as_str() == Some(AS_DECLARED) {
         return None;
@@ -387,9 +397,9 @@ pub(crate) fn text(field: &PlannedField) -> Option<String> {
     Some(before + &line('+', &field.after)?).filter(|text| !text.is_empty())
 }
 
-/// Returns true if a plan cannot know a value.
+/// Returns true if a value is unknown until apply.
 pub(crate) fn is_open(value: &Value) -> bool {
-    matches!(value, Value::Unknown(_)) || value.as_str() == Some(OPEN)
+    matches!(value, Value::Unknown(_)) || value.as_str() == Some(KNOWN_AFTER_APPLY)
 }
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
-//! What a plan's text says of a resource: on its line, and below it. Neighbours that differ in their names alone share a line, and so do
-//! the changes of one resource.
+//! Lays out a resource's line and details in a text plan. Adjacent changes share a line if they
+//! differ only in name or affect the same resource.
 
 use super::outline;
 use crate::plan::{PlannedChange, PlannedField};
@@ -11,21 +11,21 @@ pub(super) struct ResourceLine<'a> {
     pub(super) action: Action,
     pub(super) kind: &'a str,
     pub(super) names: Vec<&'a str>,
-    /// A command of several lines, which stands below.
+    /// A multi-line command, printed below the line.
     pub(super) script: Option<&'a str>,
-    /// What is said of the change itself, such as where it may come from.
+    /// Remarks about the change itself, such as what else may make it.
     pub(super) notes: Vec<String>,
     pub(super) attributes: Attributes,
 }
 
-/// What changes of a resource.
+/// The changed attributes of a resource.
 #[derive(Default, PartialEq, Eq)]
 pub(super) struct Attributes {
-    /// What has room beside the name.
+    /// Attributes that fit next to the name.
     pub(super) short: Vec<String>,
-    /// What stands on lines of its own.
+    /// Attributes that need their own lines.
     pub(super) long: Vec<String>,
-    /// Lines that come and go.
+    /// Added and removed lines.
     pub(super) texts: String,
 }
 
@@ -36,7 +36,7 @@ impl Attributes {
         for field in change.telling() {
             let name = legible::line(&field.name);
             if let Some(text) = outline::text(field) {
-                match if all { None } else { brief(field, change.action, &text) } {
+                match if all { None } else { shorten_content_diff(field, change.action, &text) } {
                     None => attributes.texts.push_str(&text),
                     Some((place, lines)) => {
                         attributes.short.extend(place);
@@ -49,7 +49,7 @@ impl Attributes {
                 (Some(before), after) => format!("{} -> {}", legible::line(&before), legible::line(&after)),
                 (None, after) => legible::line(&after).into_owned(),
             };
-            // Both as `chown` takes them.
+            // Combine owner and group as `owner:group`, like `chown`.
             let is_name = |text: &str| !text.contains([' ', ':']);
             let owner = attributes.short.last_mut().filter(|last| last.strip_prefix("owner ").is_some_and(is_name));
             if let Some(owner) = owner.filter(|_| name == "group" && is_name(&value)) {
@@ -92,7 +92,7 @@ pub(super) fn add<'a>(lines: &mut Vec<ResourceLine<'a>>, change: &'a PlannedChan
 
 /// Shortens the diff of a file's `content` to a note for the resource's line (such as `adds line 3 "x"`) and the changed lines without
 /// context. Returns `None` for other fields.
-fn brief(field: &PlannedField, action: Action, text: &str) -> Option<(Option<String>, String)> {
+fn shorten_content_diff(field: &PlannedField, action: Action, text: &str) -> Option<(Option<String>, String)> {
     if field.name != "content" {
         return None;
     }
@@ -122,15 +122,16 @@ fn brief(field: &PlannedField, action: Action, text: &str) -> Option<(Option<Str
     Some((None, hunks.iter().map(one).collect()))
 }
 
-/// What changes together in a unified diff: lines with their signs, and the number of the first one. Texts that come or go as a whole have
-/// no numbers.
+/// Splits a unified diff into runs of changed lines, each with its first line number. Content that
+/// is added or removed entirely has no line numbers.
 fn hunks(text: &str) -> Vec<(Option<usize>, Vec<&str>)> {
     let mut hunks: Vec<(Option<usize>, Vec<&str>)> = Vec::new();
     let (mut number, mut is_within) = (None, false);
     for line in text.split_terminator('\n') {
         if let Some((old, new)) = line.strip_prefix("@@ -").and_then(|range| range.split_once(" +")) {
             let first = |range: &str| range.split([',', ' ']).next().and_then(|first| first.parse::<usize>().ok());
-            // Of a text that goes as a whole nothing is left to be counted.
+            // If the content is removed entirely, there are no new line numbers, so use the old
+            // ones.
             number = first(new).filter(|first| *first > 0).or_else(|| first(old));
             is_within = false;
         } else if line.starts_with(['+', '-']) {
@@ -141,7 +142,7 @@ fn hunks(text: &str) -> Vec<(Option<usize>, Vec<&str>)> {
             is_within = true;
             number = number.map(|number| number + usize::from(line.starts_with('+')));
         } else {
-            // `\ No newline at end of file` is no line.
+            // `\ No newline at end of file` does not count as a line.
             let is_line = !line.starts_with('\\');
             is_within &= !is_line;
             number = number.map(|number| number + usize::from(is_line));
@@ -164,7 +165,7 @@ mod tests {
             partial: None,
             seal: None,
         };
-        brief(&field, action, text)
+        shorten_content_diff(&field, action, text)
     }
 
     #[test]

@@ -1,22 +1,22 @@
-//! How plays that are rolled out go through their hosts: wave by wave, and when that ends.
+//! Describes rolling updates: the hosts in each wave, and the condition that stops the rollout.
 
 use super::markdown::ranges;
 use crate::plan::{Plan, PlannedPlay};
 use crate::playbook::short_name;
 
-/// Longer lists of hosts are told by their first and last.
-const LONGEST: usize = 300;
-/// Modules whose tasks see whether a wave is well.
-const CHECKS: [&str; 3] = ["wait_for", "wait_for_connection", "uri"];
+/// A longer host list is abbreviated to its first and last host.
+const MAX_HOST_LIST_LEN: usize = 300;
+/// Modules whose tasks count as health checks for a wave.
+const HEALTH_CHECK_MODULES: [&str; 3] = ["wait_for", "wait_for_connection", "uri"];
 
-/// A play in waves.
+/// A play that runs in waves.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Rollout {
-    /// Its name.
+    /// The play's name.
     pub(crate) play: String,
     /// The hosts of each wave.
     pub(crate) waves: Vec<String>,
-    /// What lets the next wave go, and what ends it.
+    /// A description of the stop condition and the health checks.
     pub(crate) rule: String,
 }
 
@@ -28,7 +28,7 @@ impl Rollout {
     }
 }
 
-/// The plays of a plan that go in waves.
+/// Returns the plays of a plan that run in waves.
 pub(crate) fn of(plan: &Plan) -> Vec<Rollout> {
     let mut found = Vec::new();
     let mut rest = plan.plays.as_slice();
@@ -49,17 +49,17 @@ fn rollout(plays: &[PlannedPlay]) -> Rollout {
     let hosts = |play: &PlannedPlay| {
         let names: Vec<&str> = play.hosts.iter().map(String::as_str).collect();
         match (ranges(&names), names.as_slice()) {
-            (all, [first, .., last]) if all.len() > LONGEST => format!("{first} … {last} ({} hosts)", names.len()),
+            (all, [first, .., last]) if all.len() > MAX_HOST_LIST_LEN => format!("{first} … {last} ({} hosts)", names.len()),
             (all, _) => all,
         }
     };
     let mut waves: Vec<String> = plays.iter().map(hosts).collect();
-    // The first few show whether the others may follow.
+    // A first wave that is smaller than the second is a canary.
     if plays.get(1).is_some_and(|next| next.hosts.len() > plays[0].hosts.len()) {
         waves[0].push_str(" (canary)");
     }
     let mut checks: Vec<&str> = Vec::new();
-    for task in plays.iter().flat_map(|play| &play.tasks).filter(|task| CHECKS.contains(&short_name(&task.module))) {
+    for task in plays.iter().flat_map(|play| &play.tasks).filter(|task| HEALTH_CHECK_MODULES.contains(&short_name(&task.module))) {
         if !checks.contains(&task.name.as_str()) {
             checks.push(&task.name);
         }

@@ -1,4 +1,4 @@
-//! After an apply: which tasks of its plan found nothing left to do.
+//! Reports which planned tasks turned out to have nothing to do during the apply.
 
 use crate::event::Status;
 use crate::plan::{Plan, PlannedTask, Row};
@@ -6,8 +6,8 @@ use crate::report::legible;
 use indexmap::IndexSet;
 use modules::fast::HashMap;
 
-/// How many tasks are named.
-const NAMED: usize = 5;
+/// The maximum number of tasks listed.
+const MAX_LISTED_TASKS: usize = 5;
 
 /// Returns a line naming the tasks whose tentatively planned changes proved unnecessary in the apply, as when a package starts its own
 /// service. Returns `None` if there are none.
@@ -15,7 +15,7 @@ pub(crate) fn told(planned: &Plan, done: &Plan) -> Option<String> {
     fn tasks(plan: &Plan) -> impl Iterator<Item = &PlannedTask> {
         plan.plays.iter().flat_map(|play| &play.tasks)
     }
-    // By path, whether each host found it as declared.
+    // By task path: whether every host was already in the declared state.
     let mut so: HashMap<&str, bool> = HashMap::default();
     for task in tasks(done) {
         let is_so = task.hosts.values().all(|row| row.status == Status::Ok && row.changes.is_empty());
@@ -24,9 +24,9 @@ pub(crate) fn told(planned: &Plan, done: &Plan) -> Option<String> {
     let is_marked = |row: &Row| row.changes.iter().any(|change| change.mark().is_some() || change.doubt().is_some());
     let settled = tasks(planned).filter(|task| so.get(&*task.path) == Some(&true) && task.hosts.values().any(is_marked));
     let names: IndexSet<String> = settled.map(|task| legible::line(&task.name).to_string()).collect();
-    let more = names.len().saturating_sub(NAMED);
+    let more = names.len().saturating_sub(MAX_LISTED_TASKS);
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-    let named: Vec<&str> = names.iter().take(NAMED).map(String::as_str).collect();
+    let named: Vec<&str> = names.iter().take(MAX_LISTED_TASKS).map(String::as_str).collect();
     (!named.is_empty()).then(|| format!("Already as declared when their turn came: {}{more}", named.join(", ")))
 }
 
@@ -35,7 +35,8 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    /// A plan of one host with these tasks: path, and whether it changes something that a package may have done.
+    /// Builds a one-host plan. Each task is a path and whether it has a change that a package may
+    /// already have made.
     fn plan(tasks: &[(&str, bool)]) -> Plan {
         let changes = |marked: bool| match marked {
             true => json!([{"action": "update", "kind": "unit", "name": "nginx.service", "brought_by": "the package nginx"}]),

@@ -1,4 +1,5 @@
-//! A plan as text: hosts with the same changes together, each change under its role, with its task behind it.
+//! Renders a plan as text. Hosts with the same changes are grouped, and each change appears under
+//! its role, followed by its task.
 
 use super::outline;
 use super::outline::{Entry, Group, Outline, Source, TaskSummary};
@@ -13,36 +14,36 @@ use crate::report::paint::{Paint, columns};
 use modules::change::Action;
 use std::fmt::Write;
 
-/// How many hosts are named one by one.
-const FEW: usize = 8;
-/// Columns of lines that go to no terminal.
-const WIDTH: usize = 120;
-/// How much further right what belongs to a change begins.
-const BELOW: usize = 4;
+/// Longer host lists are collapsed into ranges.
+const MAX_HOSTS_WITHOUT_RANGES: usize = 8;
+/// The line width if the output is not a terminal.
+const DEFAULT_WIDTH: usize = 120;
+/// The extra indentation of a change's details.
+const DETAIL_INDENT: usize = 4;
 
-/// How a plan is written.
+/// Options for rendering a plan.
 #[derive(Debug, Clone, Copy)]
 pub struct Style {
-    /// Its colours.
+    /// The colours to use.
     pub paint: Paint,
-    /// How wide lines may be that hold several things; others are as long as what they tell.
+    /// The width at which lines with several items wrap. Other lines are not wrapped.
     pub width: usize,
-    /// True if everything is shown: lines around those that change, and packages that others need.
+    /// If true, also shows diff context lines and package dependencies.
     pub all: bool,
 }
 
 impl Style {
-    /// For standard output.
+    /// Returns the style for stdout.
     pub fn stdout(all: bool) -> Style {
         Style { all, ..Style::of(Paint::stdout()) }
     }
 
     fn of(paint: Paint) -> Style {
-        Style { paint, width: columns().unwrap_or(WIDTH), all: false }
+        Style { paint, width: columns().unwrap_or(DEFAULT_WIDTH), all: false }
     }
 }
 
-/// The plan of a run as text, ending with its summary.
+/// Renders a plan as text, ending with its summary.
 pub fn render(plan: &Plan, paint: Paint) -> String {
     styled(plan, Style::of(paint))
 }
@@ -75,7 +76,7 @@ pub fn styled(plan: &Plan, style: Style) -> String {
     out
 }
 
-/// What changes, host by host, without the summary.
+/// Renders the changes by host, without the summary.
 pub fn changes(plan: &Plan, paint: Paint) -> String {
     render_changes(&Outline::of(plan), Style::of(paint))
 }
@@ -122,7 +123,7 @@ fn write_group(out: &mut String, group: Group<'_>, told: &[&TaskSummary<'_>], st
         Group::Undeclared => "no longer declared:",
         Group::Open(..) => "known after apply",
     };
-    let mut line = WrappedLine::new(2, heading, |text| paint.bold(text), 2 + BELOW, style.width);
+    let mut line = WrappedLine::new(2, heading, |text| paint.bold(text), 2 + DETAIL_INDENT, style.width);
     if let Group::Open(why, by) = group {
         if !why.is_empty() {
             line.tell(" ", &format!("({})", legible::line(why)), |text| paint.bold(text));
@@ -144,21 +145,21 @@ fn task_comment(task: Source<'_>) -> String {
     format!("# {} ({})", legible::line(task.name), legible::line(task.place))
 }
 
-/// Where the changes of a group begin: further right under a heading.
+/// Returns the indentation of a group's changes, which is larger under a heading.
 fn margin(group: Group<'_>) -> usize {
     if matches!(group, Group::Play) { 2 } else { 4 }
 }
 
-/// Hosts' names, fit to be shown: each of a few, and many shortened as inventories write them.
+/// Formats host names for display: a short list in full, and a long one as inventory ranges.
 pub fn names(hosts: &[&str]) -> String {
-    let names = if hosts.len() > FEW { super::markdown::ranges(hosts) } else { hosts.join(", ") };
+    let names = if hosts.len() > MAX_HOSTS_WITHOUT_RANGES { super::markdown::ranges(hosts) } else { hosts.join(", ") };
     legible::line(&names).into_owned()
 }
 
-/// One line: how much the plan would do.
+/// Returns a one-line summary of the plan.
 pub fn summary(plan: &Plan) -> String {
     let totals = plan.totals();
-    // Packages that others need are counted apart, as they stand in no line of their own.
+    // Package dependencies are counted separately, since they are not listed.
     let changes = plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values()).filter(|row| !row.is_unknown());
     let needed = changes.flat_map(|row| &row.changes).filter(|change| change.needed && change.action == Action::Create).count();
     let hosts = plan.hosts().len();
@@ -180,14 +181,14 @@ pub fn summary(plan: &Plan) -> String {
     }
 }
 
-/// Writes what a task does on a host.
+/// Writes a task's changes on one host.
 struct Writer<'a> {
     outline: &'a Outline<'a>,
     out: String,
     row: &'a Row,
     margin: usize,
     style: Style,
-    /// The task, until it stands behind its first change.
+    /// The task comment, until it has been appended to the first change.
     from: Option<String>,
 }
 
@@ -195,7 +196,7 @@ struct Writer<'a> {
 fn render_task<'a>(outline: &'a Outline<'a>, told: &TaskSummary<'_>, task: &PlannedTask, row: &'a Row, style: Style) -> String {
     let from = Some(task_comment(told.task));
     let mut writer = Writer { outline, out: String::new(), row, margin: margin(told.group), style, from };
-    // What it did before it failed stands below, if that is forgiven.
+    // For an ignored or rescued failure, the changes made before it follow below.
     if row.failed || row.is_forgiven() && row.reason.is_some() {
         writer.failure(&task.module);
     }
@@ -217,7 +218,7 @@ fn render_task<'a>(outline: &'a Outline<'a>, told: &TaskSummary<'_>, task: &Plan
         match entry {
             Entry::Packages(action, packages, needed) => writer.packages(action, &packages, needed),
             Entry::More(rest) => {
-                let margin = writer.margin + BELOW;
+                let margin = writer.margin + DETAIL_INDENT;
                 let _ = writeln!(writer.out, "{:margin$}{}", "", style.paint.dim(&legible::line(&rest)));
             }
             Entry::Change(_) => {}
@@ -228,13 +229,14 @@ fn render_task<'a>(outline: &'a Outline<'a>, told: &TaskSummary<'_>, task: &Plan
 }
 
 impl Writer<'_> {
-    /// Writes the `x <module>` line and the failure's reason: red, or yellow if the playbook goes on.
+    /// Writes the `x <module>` line and the failure's reason: red, or yellow if the playbook
+    /// continues.
     fn failure(&mut self, module: &str) {
         let (colour, paint) = (if self.row.failed { Paint::red } else { Paint::yellow }, self.style.paint);
-        let mut line = WrappedLine::new(self.margin, "x", |sign| colour(paint, sign), self.margin + BELOW, self.style.width);
+        let mut line = WrappedLine::new(self.margin, "x", |sign| colour(paint, sign), self.margin + DETAIL_INDENT, self.style.width);
         line.add(" ", &legible::line(module));
         self.end(line);
-        let below = self.margin + BELOW;
+        let below = self.margin + DETAIL_INDENT;
         for text in legible::lines(self.row.reason.as_deref().unwrap_or_default()).lines() {
             let _ = writeln!(self.out, "{:below$}{}", "", colour(paint, text));
         }
@@ -250,7 +252,7 @@ impl Writer<'_> {
             Action::Delete => ("-", Paint::red),
             Action::Run => ("!", Paint::cyan),
         };
-        let mut line = WrappedLine::new(self.margin, sign, |sign| colour(paint, sign), self.margin + BELOW, self.style.width);
+        let mut line = WrappedLine::new(self.margin, sign, |sign| colour(paint, sign), self.margin + DETAIL_INDENT, self.style.width);
         line.add(" ", &legible::line(what.trim_end()));
         line
     }
@@ -263,7 +265,7 @@ impl Writer<'_> {
         self.out.push_str(&line.end());
     }
 
-    /// Packages that come or change together.
+    /// Writes the packages that are installed or changed together.
     fn packages(&mut self, action: Action, packages: &[&PlannedChange], needed: usize) {
         let mut line = self.begin(action, "package");
         for (at, package) in packages.iter().enumerate() {
@@ -296,7 +298,7 @@ impl Writer<'_> {
             line.add(if at == 0 { "  " } else { ", " }, attribute);
         }
         self.end(line);
-        let below = self.margin + BELOW;
+        let below = self.margin + DETAIL_INDENT;
         for text in
             legible::lines(told.script.unwrap_or_default()).split_terminator('\n').chain(told.attributes.long.iter().map(String::as_str))
         {

@@ -1,10 +1,10 @@
-//! A line that holds several things, and goes on further right where it would be too long.
+//! Wraps a line of several items with a hanging indent.
 
-/// A line to which words are added.
+/// A line that wraps as items are appended.
 pub(crate) struct WrappedLine {
     text: String,
     column: usize,
-    /// Where it goes on.
+    /// The indentation of continuation lines.
     inside: usize,
     width: usize,
 }
@@ -24,7 +24,7 @@ impl WrappedLine {
     /// Appends a separator and unbreakable words like `add`, with the words coloured by `paint`.
     pub(crate) fn add_painted(&mut self, between: &str, words: &str, paint: impl Fn(&str) -> String) {
         let length = words.chars().count();
-        // A comma may follow.
+        // Leave room for a trailing comma.
         if self.column + between.len() + length >= self.width && self.column > self.inside {
             self.text.push_str(between.trim_end());
             self.wrap();
@@ -43,7 +43,7 @@ impl WrappedLine {
         self.column = self.inside;
     }
 
-    /// Adds a sentence, which is broken only where it does not fit on a line of its own.
+    /// Appends a sentence, breaking it only if it does not fit on a line of its own.
     pub(crate) fn tell(&mut self, between: &str, sentence: &str, paint: impl Fn(&str) -> String) {
         if self.inside + sentence.chars().count() < self.width {
             return self.add_painted(between, sentence, paint);

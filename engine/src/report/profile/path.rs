@@ -1,12 +1,12 @@
-//! The critical path: what the end of a run waited for, back to its beginning.
+//! The critical path: the chain of steps that determined a run's duration.
 
 use super::{Profile, Span, by_host};
 use std::borrow::Cow;
 use std::time::Duration;
 
 impl Profile {
-    /// What the run waited for, from its beginning: before each step, what ended last before it began. A task that had to reach a
-    /// host on its way is told in two steps.
+    /// Returns the critical path in chronological order. Each step is preceded by the span that
+    /// ended last before it began. A task that had to connect to its host is split into two steps.
     pub(super) fn critical_path(&self) -> Vec<Cow<'_, Span>> {
         let mut by_end: Vec<&Span> = self.tasks.iter().chain(self.ways()).collect();
         by_end.sort_by_key(|span| span.ended);

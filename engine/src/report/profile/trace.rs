@@ -1,6 +1,7 @@
-//! The profile in the Trace Event Format, which browsers' trace viewers (Perfetto, `chrome://tracing`) open.
+//! Exports the profile in the Trace Event Format, for viewers such as Perfetto and
+//! `chrome://tracing`.
 //!
-//! Complete events (`ph: X`) with times in microseconds, a thread for each host:
+//! Uses complete events (`ph: X`) with times in microseconds, and one thread per host:
 //! <https://docs.google.com/document/d/1CvAClvFfyA5R-PhYUmn5OOQtYMH4h6I0nSsKchNAySU>.
 
 use super::{Profile, Span};
@@ -9,10 +10,10 @@ use serde_json::{Value, json};
 use std::time::Duration;
 
 impl Profile {
-    /// The trace as JSON.
+    /// Returns the trace as JSON.
     pub fn trace(&self) -> String {
         let hosts: IndexSet<&str> = self.tasks.iter().chain(&self.connections).map(|span| span.host.as_str()).collect();
-        // Thread 0 is the program's own.
+        // Thread 0 is the controller.
         let thread = |host: &str| hosts.get_index_of(host).map_or(0, |index| index + 1);
         let name = |thread: usize, name: &str| json!({"ph": "M", "name": "thread_name", "pid": 1, "tid": thread, "args": {"name": name}});
         let mut events = vec![name(0, "engine")];

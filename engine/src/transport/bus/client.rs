@@ -1,4 +1,4 @@
-//! The connection to NATS itself, and what its servers have to allow.
+//! The NATS connection, and the permissions that it needs.
 
 use super::keys::BusFolder;
 use crate::error::{Diagnostic, Kind, Result};
@@ -6,17 +6,19 @@ use async_nats::{Client, ConnectErrorKind, ConnectOptions, ServerAddr};
 use percent_encoding::percent_decode_str;
 use std::time::Duration;
 
-/// Where the bus is, and the folder with the keys for it.
+/// The bus's servers, and the directory with its keys.
 #[derive(Debug, Clone)]
 pub struct BusAddress {
-    /// `nats://HOST:PORT` or `tls://…`; several servers of a cluster are separated by commas.
+    /// `nats://HOST:PORT` or `tls://…`. Separate a cluster's servers with commas.
     pub servers: String,
-    /// The folder. NATS' own credentials may lie there as `credentials`, a certificate to trust as `ca.pem`.
+    /// The key directory. It may also contain NATS credentials as `credentials` and a CA
+    /// certificate as `ca.pem`.
     pub folder: BusFolder,
 }
 
 impl BusAddress {
-    /// Connects to NATS with `name` as the client name, using the folder's credentials and certificate and any login in the address.
+    /// Connects to NATS with `name` as the client name, using the key directory's credentials and
+    /// certificate and any login in the URL.
     pub(super) async fn connect(&self, name: &str) -> Result<Client> {
         let refuse = |summary: String, why: String| Box::new(Diagnostic::new(Kind::System, summary).note(why));
         let shown = self.shown();
@@ -49,7 +51,8 @@ impl BusAddress {
         })
     }
 
-    /// The name and password in the address, or the token alone. async-nats reads neither.
+    /// Returns the user name and password, or the token, from the server URL. async-nats ignores
+    /// both.
     fn login(&self) -> Option<(String, Option<String>)> {
         let plain = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
         self.servers.split(',').find_map(|server| {
@@ -58,7 +61,7 @@ impl BusAddress {
         })
     }
 
-    /// The address without names and passwords.
+    /// Returns the server URLs without credentials.
     fn shown(&self) -> String {
         let without = |server: &str| match (server.split_once("://"), server.rsplit_once('@')) {
             (Some((scheme, _)), Some((_, rest))) => format!("{scheme}://{rest}"),

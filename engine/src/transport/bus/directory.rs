@@ -1,4 +1,4 @@
-//! Which worker a host is reached by.
+//! Discovers workers and assigns hosts to them.
 
 use super::keys::{BusFolder, KeyLine};
 use super::messages::{Announcement, PROTOCOL, WORKERS, decode};
@@ -10,18 +10,19 @@ use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// How long workers have to answer, once and if none has.
-const ANSWERS: [Duration; 2] = [Duration::from_millis(700), Duration::from_secs(5)];
+/// Discovery timeouts for the first attempt and the retry.
+const DISCOVERY_TIMEOUTS: [Duration; 2] = [Duration::from_millis(700), Duration::from_secs(5)];
 
-/// How long the others have once one has answered: one that is down must not hold up every run.
-const OTHERS: Duration = Duration::from_millis(200);
+/// How long to wait for more workers once a suitable one has replied, so that a dead worker does
+/// not delay every run.
+const DISCOVERY_GRACE_PERIOD: Duration = Duration::from_millis(200);
 
-/// The workers that are trusted, and those that are there.
+/// The trusted workers, and those that are online.
 pub(super) struct Directory {
     trusted: Vec<KeyLine>,
     folder: BusFolder,
     present: tokio::sync::Mutex<Vec<Announcement>>,
-    /// How many hosts each worker serves in this run.
+    /// The number of hosts that each worker serves in this run.
     served: Mutex<HashMap<String, usize>>,
 }
 
@@ -30,8 +31,9 @@ impl Directory {
         Directory { trusted, folder, present: tokio::sync::Mutex::default(), served: Mutex::default() }
     }
 
-    /// Picks a trusted worker of the site for a host and returns its key, leaving out the workers in `but`. The load is balanced, and a
-    /// host mostly gets the same worker each time, since that may still be connected.
+    /// Picks a trusted worker in the site for a host and returns its key, excluding the workers in
+    /// `but`. The load is balanced, and a host usually gets the same worker, which may still be
+    /// connected to it.
     pub(super) async fn worker(&self, client: &Client, host: &str, site: Option<&str>, but: &[String]) -> Result<KeyLine> {
         let fits = |worker: &&Announcement| !worker.is_host && worker.site.as_deref() == site && !but.contains(&worker.name);
         let present = self.present(client, |all| all.iter().any(|worker| fits(&worker))).await?;
@@ -43,7 +45,8 @@ impl Directory {
         })
     }
 
-    /// Whether hosts were given to a worker of this name; one that connects outward only serves itself.
+    /// Returns whether hosts were assigned to this worker. A host that connects to the bus itself
+    /// only serves itself.
     pub(super) fn has_served(&self, name: &str) -> bool {
         self.served().contains_key(name)
     }
@@ -60,10 +63,11 @@ impl Directory {
         self.trusted.iter().find(|line| line.name == name).cloned()
     }
 
-    /// Returns the trusted workers that answer on the bus. Uses the cached list if it satisfies `enough`, else asks again, at most twice.
+    /// Returns the trusted workers that are online. Uses the cached list if it satisfies `enough`,
+    /// else queries the bus, at most twice.
     async fn present(&self, client: &Client, enough: impl Fn(&[Announcement]) -> bool) -> Result<Vec<Announcement>> {
         let mut present = self.present.lock().await;
-        for patience in ANSWERS {
+        for patience in DISCOVERY_TIMEOUTS {
             if enough(&present) {
                 break;
             }
@@ -81,14 +85,14 @@ impl Directory {
         client.publish_with_reply(WORKERS, reply, Vec::new().into()).await.map_err(|e| system(e.to_string()))?;
         let mut present: Vec<Announcement> = Vec::new();
         let mut until = tokio::time::Instant::now() + patience;
-        // Those that are trusted may all have answered long before.
+        // Stop early once all trusted workers have replied.
         while present.len() < self.trusted.len()
             && let Ok(Some(answer)) = tokio::time::timeout_at(until, answers.next()).await
         {
             let known = |worker: &Announcement| self.trusted.iter().any(|line| line.name == worker.name && line.key == worker.key);
             present.extend(decode::<Announcement>(&answer.payload).filter(|worker| worker.protocol == PROTOCOL && known(worker)));
             if enough(&present) {
-                until = until.min(tokio::time::Instant::now() + OTHERS);
+                until = until.min(tokio::time::Instant::now() + DISCOVERY_GRACE_PERIOD);
             }
         }
         Ok(present)

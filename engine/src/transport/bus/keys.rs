@@ -1,4 +1,5 @@
-//! The keys by which controllers and workers know each other, whoever runs the bus between them.
+//! The keys that controllers and workers use to authenticate each other, regardless of who runs the
+//! bus.
 
 use crate::error::{Diagnostic, Kind, Result};
 use crate::source::Source;
@@ -8,22 +9,22 @@ use std::io::Write as _;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-/// How both sides speak: Noise's pattern IK, in which both know the other's key beforehand.
+/// The Noise IK handshake, in which both sides have the other's public key in advance.
 pub(super) const NOISE: &str = "Noise_IK_25519_ChaChaPoly_BLAKE2s";
 
-/// The key of a machine, which others know it by.
+/// The key pair that identifies a machine.
 #[derive(Clone)]
 pub(super) struct KeyPair {
     pub(super) private: Vec<u8>,
     pub(super) public: Vec<u8>,
 }
 
-/// A machine that is trusted: a line `NAME KEY` of the files `workers` and `controllers`.
+/// A trusted machine: one `NAME KEY` line of the `workers` or `controllers` file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeyLine {
-    /// Its name on the bus.
+    /// The machine's name on the bus.
     pub name: String,
-    /// Its public key.
+    /// The machine's public key.
     pub key: Vec<u8>,
 }
 
@@ -34,12 +35,12 @@ impl KeyLine {
     }
 }
 
-/// The folder with this machine's key and the keys that it trusts.
+/// The directory with this machine's key and the keys that it trusts.
 #[derive(Debug, Clone)]
 pub struct BusFolder(PathBuf);
 
 impl BusFolder {
-    /// The folder that was named, else `~/.config/engine/bus`.
+    /// Uses the given directory, or `~/.config/engine/bus` by default.
     pub fn new(given: Option<PathBuf>) -> BusFolder {
         let own = || {
             let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
@@ -48,20 +49,20 @@ impl BusFolder {
         BusFolder(given.unwrap_or_else(own))
     }
 
-    /// Where it is.
+    /// Returns the directory's path.
     pub(crate) fn path(&self) -> &Path {
         &self.0
     }
 
-    /// A file in it, for messages and options.
+    /// Returns the path of a file in the directory.
     pub fn file(&self, name: &str) -> PathBuf {
         self.0.join(name)
     }
 
-    /// This machine's public key; one is made where there is none.
+    /// Returns this machine's public key, generating a key pair if there is none.
     ///
     /// # Errors
-    /// When the folder cannot be written, or the key in it is damaged.
+    /// The directory cannot be written, or the existing key is corrupt.
     pub fn public_key(&self) -> Result<String> {
         let path = self.file("key");
         if !path.exists() {
@@ -75,7 +76,7 @@ impl BusFolder {
         let pair = snow::Builder::new(params).generate_keypair().map_err(|e| invalid_key_error(path, e.to_string()))?;
         let mut text = "# Who has this file is this machine, for everybody on the bus who trusts it.\n".to_owned();
         for (name, key) in [("private", &pair.private), ("public", &pair.public)] {
-            // Writing to a text cannot fail.
+            // Writing to a `String` cannot fail.
             let _ = writeln!(text, "{name} {}", BASE64.encode(key));
         }
         let write = || {
@@ -118,13 +119,14 @@ impl BusFolder {
         self.trusted("controllers", "`engine bus key` on a controller prints its line")
     }
 
-    /// The controllers that may take up this one's runs, and whose runs it may take up.
+    /// Returns the controllers that may take over this controller's runs, and vice versa.
     pub(super) fn peers(&self) -> Result<Vec<KeyLine>> {
         let path = self.file("peers");
         if path.exists() { lines(&Source::read(&path)?, "a name and a key") } else { Ok(Vec::new()) }
     }
 
-    /// Reads the trusted keys from the file `name` in the folder. Fails with `hint` if there are none.
+    /// Reads the trusted keys from the file `name` in the directory. Fails with `hint` if there are
+    /// none.
     fn trusted(&self, name: &str, hint: &str) -> Result<Vec<KeyLine>> {
         let path = self.file(name);
         let known = if path.exists() { lines(&Source::read(&path)?, "a name and a key")? } else { Vec::new() };
@@ -136,12 +138,12 @@ impl BusFolder {
     }
 }
 
-/// Returns the error that the file at `path` is no valid key for the bus.
+/// Returns the error for an invalid key file.
 fn invalid_key_error(path: &Path, why: String) -> Box<Diagnostic> {
     Box::new(Diagnostic::input(format!("{} is no key for the bus", path.display())).note(why))
 }
 
-/// The lines `NAME KEY` of a file. Empty lines and comments do not count.
+/// Parses a file's `NAME KEY` lines, ignoring blank lines and comments.
 fn lines(source: &Source, form: &str) -> Result<Vec<KeyLine>> {
     let mut all = Vec::new();
     for (number, line) in source.text().replace("\r\n", "\n").split(['\n', '\r']).enumerate() {
@@ -177,7 +179,7 @@ pub(crate) fn checked_name(name: &str) -> Result<&str> {
 
 /// Encodes a name as one token of a NATS subject, with its dots percent-encoded.
 pub(super) fn subject_part(name: &str) -> String {
-    // A dot would begin another part, for which permissions are given apart.
+    // A dot would start a new token, which has separate permissions.
     name.replace('.', "%2E")
 }
 

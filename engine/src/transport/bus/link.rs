@@ -1,4 +1,4 @@
-//! A controller's tunnel to a worker, and the programs that it has started over it.
+//! A controller's tunnel to a worker, and the remote commands started over it.
 
 use super::keys::{KeyLine, KeyPair, NOISE, subject_part};
 use super::messages::{FromWorker, Hello, PROTOCOL, Stream, ToWorker, Trouble, Welcome, decode, encode};
@@ -17,34 +17,34 @@ use std::time::Duration;
 use tokio::io::{AsyncWriteExt, DuplexStream};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
-/// What logging in to a host over a worker may take.
-const PATIENCE: Duration = Duration::from_secs(180);
-/// How long a worker has to answer a greeting.
-const GREETING: Duration = Duration::from_secs(10);
-/// What of a stream is told to have been taken up at once.
-const SHARE: usize = ROOM / 8;
+/// The timeout for a worker to log in to a host.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(180);
+/// The timeout for a worker's handshake reply.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Flow-control credit is returned after this many bytes have been consumed.
+const CREDIT_BATCH_BYTES: usize = ROOM / 8;
 
 /// A tunnel to a worker.
 pub(super) struct Link {
     worker: String,
     tunnel: Arc<Tunnel>,
     numbers: AtomicU32,
-    /// Who waits for what came of a connection or a start.
+    /// The callers waiting for the result of a `Connect` or `Start` request.
     answers: Mutex<HashMap<u32, oneshot::Sender<Option<Trouble>>>>,
     channels: Mutex<HashMap<u32, Running>>,
     sent: tokio::sync::Mutex<Sent>,
 }
 
-/// A program that runs on a host.
+/// A command that is running on a host.
 struct Running {
     output: mpsc::UnboundedSender<Vec<u8>>,
     errors: mpsc::UnboundedSender<Vec<u8>>,
-    /// What may still be written to it before it has taken up more.
+    /// The flow-control window for the command's stdin.
     room: Arc<Semaphore>,
     ending: Option<oneshot::Sender<i32>>,
 }
 
-/// The way to a host over a worker.
+/// A connection to a host through a worker.
 #[derive(Clone)]
 pub(crate) struct Route {
     link: Arc<Link>,
@@ -73,11 +73,11 @@ impl Link {
         let mut noise = vec![0; 1024];
         let length = handshake.write_message(&[], &mut noise).map_err(|e| system(&e))?;
         noise.truncate(length);
-        // Before the greeting, so that nothing is said to nobody.
+        // Subscribe before the handshake, so that no message is missed.
         let inbox = client.subscribe(format!("engine.tunnel.{id}.out")).await.map_err(|e| system(&e))?;
         let hello = encode(&Hello { id: id.clone(), protocol: PROTOCOL, noise }).into();
         let greeting = client.request(format!("engine.worker.{}", subject_part(name)), hello);
-        let answer = tokio::time::timeout(GREETING, greeting).await;
+        let answer = tokio::time::timeout(HANDSHAKE_TIMEOUT, greeting).await;
         let answer = answer.map_err(|_| unreachable("it does not answer".into()))?.map_err(|e| system(&e))?;
         match decode(&answer.payload) {
             Some(Welcome::Accepted(noise)) => {
@@ -106,7 +106,7 @@ impl Link {
         !self.tunnel.is_over()
     }
 
-    /// Has the worker connect to a host.
+    /// Makes the worker connect to a host.
     pub(super) async fn connect(self: &Arc<Self>, connection: &Connection) -> Result<Route> {
         let route = self.number();
         let message = ToWorker::Connect { route, connection: Box::new(connection.clone()) };
@@ -114,7 +114,7 @@ impl Link {
         Ok(Route { link: self.clone(), number: route })
     }
 
-    /// Says that nothing more will come, so that the worker need not wait for it.
+    /// Notifies the worker that the controller is done, so that it need not wait for a timeout.
     pub(super) async fn leave(&self) {
         self.tunnel.send(&encode(&ToWorker::Leave)).await;
         self.tunnel.close();
@@ -139,17 +139,17 @@ impl Link {
         if !self.tell(&message).await {
             return Err(gone());
         }
-        match tokio::time::timeout(PATIENCE, answer).await {
+        match tokio::time::timeout(REQUEST_TIMEOUT, answer).await {
             Ok(Ok(None)) => Ok(()),
             Ok(Ok(Some(trouble))) => Err(Box::new(trouble.told_by(&self.worker))),
             Ok(Err(_)) => Err(gone()),
             Err(_) => {
-                Err(Box::new(lost(host).note(format!("worker `{}` has not connected to it in {} s", self.worker, PATIENCE.as_secs()))))
+                Err(Box::new(lost(host).note(format!("worker `{}` has not connected to it in {} s", self.worker, REQUEST_TIMEOUT.as_secs()))))
             }
         }
     }
 
-    /// Hands on what the worker says, until the tunnel is over.
+    /// Dispatches the worker's messages until the tunnel closes.
     async fn listen(link: Weak<Link>, mut messages: mpsc::UnboundedReceiver<Vec<u8>>) {
         while let Some(message) = messages.recv().await {
             let Some(link) = link.upgrade() else { return };
@@ -158,7 +158,7 @@ impl Link {
             }
         }
         if let Some(link) = link.upgrade() {
-            // Who waits is told by the end of what it waits for.
+            // Dropping the senders wakes all waiting callers.
             lock(&link.answers).clear();
             lock(&link.channels).clear();
         }
@@ -170,19 +170,19 @@ impl Link {
         match message {
             FromWorker::Answer { number, trouble } => {
                 if let Some(reply) = lock(&self.answers).remove(&number) {
-                    // Who asked may have given up.
+                    // The caller may have timed out.
                     let _ = reply.send(trouble);
                 }
             }
             FromWorker::Output { channel, stream, data } => {
                 if let Some(running) = channels.get(&channel) {
-                    // Who reads may have gone.
+                    // The reader may have been dropped.
                     let _ = running.stream(stream).send(data);
                 }
             }
             FromWorker::OutputEnd { channel, stream } => {
                 if let Some(running) = channels.get_mut(&channel) {
-                    // A closed sender ends what is read.
+                    // Dropping the old sender signals end of stream to the reader.
                     let (closed, _) = mpsc::unbounded_channel();
                     *if stream == Stream::Output { &mut running.output } else { &mut running.errors } = closed;
                 }
@@ -206,7 +206,7 @@ impl Link {
                 () = self.tunnel.ended() => return,
             };
             room.into_iter().for_each(tokio::sync::SemaphorePermit::forget);
-            // The worker counts pieces in the order in which they come.
+            // Hold the lock while sending, because the worker numbers chunks in order of arrival.
             let mut sent = self.sent.lock().await;
             let piece = sent.piece(data);
             if !self.tell(&ToWorker::Input { channel, piece }).await {
@@ -220,10 +220,10 @@ impl Link {
     async fn hand_on(self: Arc<Self>, channel: u32, stream: Stream, mut pieces: mpsc::UnboundedReceiver<Vec<u8>>, mut to: DuplexStream) {
         let mut taken = 0;
         while let Some(piece) = pieces.recv().await {
-            // Who reads no more still lets the program go on.
+            // Keep granting credit even if the reader is gone, so that the command does not block.
             let _ = to.write_all(&piece).await;
             taken += piece.len();
-            if taken >= SHARE {
+            if taken >= CREDIT_BATCH_BYTES {
                 self.tell(&ToWorker::Room { channel, stream, bytes: taken as u32 }).await;
                 taken = 0;
             }
@@ -265,7 +265,7 @@ impl Route {
         let link = link.clone();
         let ending = Box::pin(async move {
             let code = ended.await.unwrap_or(255);
-            // What it wrote last is still to be read.
+            // Keep the channel until its remaining output has been read.
             tokio::spawn(async move {
                 let _ = reading.await;
                 lock(&link.channels).remove(&channel);
@@ -275,17 +275,18 @@ impl Route {
         Ok(Channel { stdin: Box::new(stdin), stdout: Box::new(stdout), stderr: Box::new(stderr), ending })
     }
 
-    /// Returns true while the worker is there.
+    /// Returns true while the tunnel to the worker is open.
     pub(crate) fn alive(&self) -> bool {
         self.link.alive()
     }
 
-    /// Waits until the tunnel to the worker ends. The worker itself watches whether the host still answers.
+    /// Waits until the tunnel to the worker closes. The worker itself monitors whether the host
+    /// still responds.
     pub(crate) async fn silence(&self) {
         self.link.tunnel.ended().await;
     }
 
-    /// Ends the connection to the host.
+    /// Closes the connection to the host.
     pub(crate) async fn shut(&self) {
         self.link.tell(&ToWorker::Shut { route: self.number }).await;
     }

@@ -1,4 +1,4 @@
-//! What goes through a tunnel, and what is said before there is one.
+//! The messages for discovery, the handshake and the tunnel.
 
 use crate::error::{Diagnostic, Kind};
 use crate::transport::Connection;
@@ -6,57 +6,60 @@ use modules::wire::bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-/// Changes where an older program would not understand what is said. Both sides name it before they begin.
+/// The protocol version, exchanged before a tunnel opens. It changes with every incompatible change
+/// to the messages.
 pub(super) const PROTOCOL: u32 = 1;
-/// Where controllers ask who is there.
+/// The subject for worker discovery.
 pub(super) const WORKERS: &str = "engine.workers";
 
-/// A worker tells who it is, to everybody who asks. Its key counts only if it is trusted, and the tunnel proves that it has it.
+/// A worker's reply to any discovery query. Its key is only used if it is trusted, and the
+/// handshake proves that the worker owns it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Announcement {
     pub(super) name: String,
     #[serde(with = "bytes")]
     pub(super) key: Vec<u8>,
-    /// The site whose hosts it reaches; none for hosts that name no site.
+    /// The site that the worker serves; `None` for hosts without a site.
     pub(super) site: Option<String>,
-    /// Whether it is a host itself, and reaches no other.
+    /// True if the worker is a host that serves only itself.
     pub(super) is_host: bool,
     pub(super) protocol: u32,
 }
 
-/// A controller begins a tunnel.
+/// A controller's request to open a tunnel.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Hello {
-    /// A name for its subjects that nobody has chosen before.
+    /// A unique ID for the tunnel's subjects.
     pub(super) id: String,
     pub(super) protocol: u32,
     #[serde(with = "bytes")]
     pub(super) noise: Vec<u8>,
 }
 
-/// The answer of a worker.
+/// A worker's reply to `Hello`.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Welcome {
     Accepted(#[serde(with = "bytes")] Vec<u8>),
     Refused(String),
 }
 
-/// A part of what is written to a program. What was sent before is named by its number, so that it crosses the bus once for each worker.
+/// A chunk of a command's input. A repeated chunk is sent by number, so that its data crosses the
+/// bus only once per worker.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Piece {
     New(#[serde(with = "bytes")] Vec<u8>),
     Again(u64),
 }
 
-/// What a controller tells a worker.
+/// A message from a controller to a worker.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum ToWorker {
-    /// Open the way to a host under this number.
+    /// Connect to a host, identified by `route` from now on.
     Connect {
         route: u32,
         connection: Box<Connection>,
     },
-    /// Start `sh -c SCRIPT` there.
+    /// Start `sh -c SCRIPT` on the host.
     Start {
         route: u32,
         channel: u32,
@@ -66,28 +69,29 @@ pub(super) enum ToWorker {
         channel: u32,
         piece: Piece,
     },
-    /// Nothing more will be written.
+    /// Close the command's stdin.
     InputEnd {
         channel: u32,
     },
-    /// So many bytes of a stream were taken up: as many may follow.
+    /// Flow-control credit: this many bytes of a stream were consumed, and as many more may be
+    /// sent.
     Room {
         channel: u32,
         stream: Stream,
         bytes: u32,
     },
-    /// End the connection to the host.
+    /// Close the connection to the host.
     Shut {
         route: u32,
     },
-    /// Nothing more will come.
+    /// The controller is done.
     Leave,
 }
 
-/// What a worker tells a controller.
+/// A message from a worker to a controller.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum FromWorker {
-    /// What came of `Connect` or `Start`, by the number of the route or channel.
+    /// The result of `Connect` or `Start`, identified by the route or channel number.
     Answer {
         number: u32,
         trouble: Option<Trouble>,
@@ -102,26 +106,26 @@ pub(super) enum FromWorker {
         channel: u32,
         stream: Stream,
     },
-    /// So many bytes of the input were taken up: as many may follow.
+    /// Flow-control credit: this many bytes of input were consumed, and as many more may be sent.
     Room {
         channel: u32,
         bytes: u32,
     },
-    /// The program has ended with this exit code.
+    /// The command exited with this code.
     Ended {
         channel: u32,
         code: i32,
     },
 }
 
-/// The two streams of a program.
+/// A command's stdout or stderr.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Stream {
     Output,
     Errors,
 }
 
-/// An error that a worker met, for people.
+/// A user-facing error from a worker.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Trouble {
     kind: u8,
@@ -147,7 +151,7 @@ impl Trouble {
 }
 
 pub(super) fn encode(message: &impl Serialize) -> Vec<u8> {
-    // All of it has a form in MessagePack, and memory is all it takes.
+    // All messages are representable in MessagePack, and encoding to memory cannot fail.
     rmp_serde::to_vec_named(message).unwrap_or_default()
 }
 

@@ -1,15 +1,17 @@
-//! Hosts that are reached over a message bus (NATS): workers hold the connections to them, or they have connected to it by themselves.
+//! Reaches hosts over a message bus (NATS). Either workers connect to the hosts, or the hosts
+//! connect to the bus themselves.
 //!
-//! The controller decides and renders as always. What it would say to a program on a host goes to a worker instead, which starts that program
-//! and hands its streams on. The bus is not trusted: [`tunnel`] encrypts and authenticates everything from end to end.
+//! The controller still makes all decisions and renders all templates. It sends commands to a
+//! worker, which starts them on the host and relays their streams. The bus is untrusted: [`tunnel`]
+//! encrypts and authenticates everything end to end.
 //!
-//! | subject | who publishes | what |
+//! | Subject | Publisher | Purpose |
 //! |---|---|---|
-//! | `engine.workers` | controllers | asks who is there |
-//! | `engine.worker.NAME` | controllers | begins a tunnel |
+//! | `engine.workers` | controllers | worker discovery |
+//! | `engine.worker.NAME` | controllers | opening a tunnel |
 //! | `engine.tunnel.ID.in`, `engine.tunnel.ID.out` | controllers, workers | encrypted packets |
 //!
-//! [`runs`] keeps in JetStream what other controllers need to take up a run.
+//! [`runs`] stores in JetStream what other controllers need to take over a run.
 
 mod client;
 mod directory;
@@ -39,28 +41,28 @@ use link::Link;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// The way of a controller to hosts over a bus. Nothing is connected before the first host is needed.
+/// A controller's access to hosts over a bus. It connects lazily, when the first host is needed.
 pub struct Bus {
     address: BusAddress,
-    /// The client ends with the run that began it, as its tasks do.
+    /// The client lasts only as long as the run that created it, like its tasks.
     joined: tokio::sync::Mutex<Option<Arc<Joined>>>,
-    /// The site of each host, as `engine_site` says.
+    /// Each host's site, from `engine_site`.
     sites: Mutex<HashMap<String, String>>,
-    /// Workers that have gone while they held connections.
+    /// Workers that disappeared while they held connections.
     gone: Mutex<BTreeSet<String>>,
 }
 
-/// What a controller has on the bus.
+/// A controller's connection to the bus.
 struct Joined {
     client: Client,
     key: KeyPair,
     directory: Directory,
-    /// The tunnels to workers, by their names.
+    /// The tunnels, by worker name.
     links: tokio::sync::Mutex<HashMap<String, Arc<Link>>>,
 }
 
 impl Bus {
-    /// The bus at an address.
+    /// Creates a bus client for an address, without connecting.
     pub fn new(address: BusAddress) -> Bus {
         Bus { address, joined: tokio::sync::Mutex::default(), sites: Mutex::default(), gone: Mutex::default() }
     }
@@ -75,7 +77,7 @@ impl Bus {
         connection.kind.ssh().is_some() || matches!(connection.kind, ConnectionKind::Bus(_))
     }
 
-    /// Has a worker connect to a host.
+    /// Makes a worker connect to a host.
     pub(crate) async fn open(&self, connection: &Connection) -> Result<Transport> {
         let joined = self.joined().await?;
         let site = self.sites.lock().unwrap_or_else(PoisonError::into_inner).get(&connection.host).cloned();
@@ -87,30 +89,31 @@ impl Bus {
             };
             match joined.link(&worker).await {
                 Ok(link) => return link.connect(connection).await.map(Transport::Bus),
-                // It may have gone since it answered: another one can do the same.
+                // The worker may have died since discovery, so try another if possible.
                 Err(error) if tried.contains(&worker.name) || matches!(connection.kind, ConnectionKind::Bus(_)) => return Err(error),
                 Err(_) => tried.push(worker.name),
             }
         }
     }
 
-    /// Tells all workers that nothing more will come.
+    /// Notifies all workers that the controller is done.
     pub(crate) async fn leave(&self) {
         let Some(joined) = self.joined.lock().await.take() else { return };
         let links: Vec<(String, Arc<Link>)> = joined.links.lock().await.drain().collect();
         let gone = links.iter().filter(|(name, link)| !link.alive() && joined.directory.has_served(name)).map(|(name, _)| name.clone());
         self.gone.lock().unwrap_or_else(PoisonError::into_inner).extend(gone);
         futures::future::join_all(links.iter().map(|(_, link)| link.leave())).await;
-        // What is still here would be lost with this process.
+        // Buffered messages would be lost when this process exits.
         let _ = joined.client.flush().await;
     }
 
-    /// The workers that had gone by the end of the run while they held connections; each is told of once.
+    /// Takes the workers that disappeared during the run while they held connections. Each is
+    /// returned once.
     pub(crate) fn take_gone(&self) -> BTreeSet<String> {
         std::mem::take(&mut self.gone.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// What this controller has on the bus, connected if it was not.
+    /// Returns the connection to the bus, connecting on first use.
     async fn joined(&self) -> Result<Arc<Joined>> {
         let mut joined = self.joined.lock().await;
         Ok(match &*joined {
@@ -129,7 +132,7 @@ impl Bus {
 }
 
 impl Joined {
-    /// The tunnel to a worker, begun if there is none.
+    /// Returns the tunnel to a worker, opening one if necessary.
     async fn link(&self, worker: &KeyLine) -> Result<Arc<Link>> {
         let mut links = self.links.lock().await;
         if let Some(link) = links.get(&worker.name).filter(|link| link.alive()) {

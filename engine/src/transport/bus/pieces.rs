@@ -1,15 +1,17 @@
-//! What has crossed the bus once need not do so again: the agent and large files go to many hosts of one worker.
+//! Deduplicates chunks on the bus, since the agent and large files are sent to many hosts through
+//! one worker.
 
 use super::messages::Piece;
 use ring::digest::{SHA256, digest};
 use std::collections::{HashMap, VecDeque};
 
-/// Smaller pieces cost as much to look up as to send.
-const WORTH: usize = 4 << 10;
-/// How many pieces a worker keeps. Both sides count alike, so that they forget the same ones.
-const KEPT: usize = 1024;
+/// Smaller chunks cost as much to look up as to send.
+const MIN_CACHED_BYTES: usize = 4 << 10;
+/// The number of chunks that a worker caches. Both sides count identically, so they evict the same
+/// chunks.
+const MAX_CACHED_CHUNKS: usize = 1024;
 
-/// What a controller has sent to a worker.
+/// The controller's record of the chunks that a worker has cached.
 #[derive(Default)]
 pub(super) struct Sent {
     numbers: HashMap<[u8; 32], u64>,
@@ -20,7 +22,7 @@ pub(super) struct Sent {
 impl Sent {
     /// Deduplicates data for sending: returns a back-reference if the worker still has the same bytes cached, else the bytes themselves.
     pub(super) fn piece(&mut self, data: Vec<u8>) -> Piece {
-        if data.len() < WORTH {
+        if data.len() < MIN_CACHED_BYTES {
             return Piece::New(data);
         }
         let mut key = [0; 32];
@@ -31,7 +33,7 @@ impl Sent {
         self.numbers.insert(key, self.count);
         self.order.push_back(key);
         self.count += 1;
-        if self.order.len() > KEPT
+        if self.order.len() > MAX_CACHED_CHUNKS
             && let Some(oldest) = self.order.pop_front()
         {
             self.numbers.remove(&oldest);
@@ -40,11 +42,11 @@ impl Sent {
     }
 }
 
-/// What a worker has received of a controller.
+/// A worker's cache of the chunks received from a controller.
 #[derive(Default)]
 pub(super) struct Received {
     kept: VecDeque<Vec<u8>>,
-    /// The number of the first one.
+    /// The number of the oldest cached chunk.
     first: u64,
 }
 
@@ -55,10 +57,10 @@ impl Received {
         match piece {
             Piece::Again(number) => self.kept.get(usize::try_from(number.checked_sub(self.first)?).ok()?).cloned(),
             Piece::New(data) => {
-                if data.len() >= WORTH {
+                if data.len() >= MIN_CACHED_BYTES {
                     self.kept.push_back(data.clone());
                 }
-                if self.kept.len() > KEPT {
+                if self.kept.len() > MAX_CACHED_CHUNKS {
                     self.kept.pop_front();
                     self.first += 1;
                 }
@@ -76,14 +78,14 @@ mod tests {
     fn both_sides_remember_the_same() {
         let (mut sent, mut received) = (Sent::default(), Received::default());
         let mut again = 0;
-        // Some come back soon, some after they were forgotten, some at once.
+        // Repeat some chunks soon, some after eviction, and some immediately.
         for number in (0..3000_u32).chain(2500..3000).chain(0..10).chain([7, 7]) {
-            let data: Vec<u8> = number.to_le_bytes().repeat(if number % 5 == 0 { 2 } else { WORTH });
+            let data: Vec<u8> = number.to_le_bytes().repeat(if number % 5 == 0 { 2 } else { MIN_CACHED_BYTES });
             let piece = sent.piece(data.clone());
             again += usize::from(matches!(piece, Piece::Again(_)));
             assert_eq!(received.bytes(piece), Some(data), "{number}");
         }
-        assert_eq!((again, received.kept.len()), (400 + 2, KEPT));
+        assert_eq!((again, received.kept.len()), (400 + 2, MAX_CACHED_CHUNKS));
         assert_eq!(received.bytes(Piece::Again(0)), None);
     }
 }

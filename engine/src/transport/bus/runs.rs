@@ -1,8 +1,11 @@
-//! What another controller has to know to take up a run whose own has died: kept in JetStream while the run goes on.
+//! Stores a record of each active run in JetStream, so that another controller can take over the
+//! run if its controller dies.
 //!
-//! The bucket `engine-runs` has an entry for each run, written anew every few seconds: one that stays as it is belongs to a controller that is
-//! gone. It holds a copy for each machine in the file `peers`, sealed for that one's key by Noise's pattern X, which also proves who wrote it.
-//! So whoever runs the bus can read and forge none. What tasks came to is not here, but on the hosts.
+//! The `engine-runs` bucket has one entry per run, rewritten every few seconds as a heartbeat. An
+//! entry that stops changing belongs to a dead controller. It holds one copy of the record for each
+//! machine in the `peers` file, encrypted to that machine's key with Noise pattern X, which also
+//! authenticates the writer. The bus operator can therefore neither read nor forge records. Task
+//! results are stored on the hosts, not here.
 
 use super::Bus;
 use super::keys::{KeyLine, KeyPair};
@@ -20,53 +23,55 @@ use tokio::task::AbortHandle;
 
 const BUCKET: &str = "engine-runs";
 const NOISE: &str = "Noise_X_25519_ChaChaPoly_BLAKE2s";
-/// The most that Noise seals at once, with room for what it adds.
-const MOST: usize = 65_000;
-/// How often a run says that it goes on.
-const BEAT: Duration = Duration::from_secs(5);
-/// How long it may say nothing: as long as a cluster of NATS servers may take to agree on another leader, and more.
-const SILENCE: Duration = Duration::from_secs(20);
-/// When what the bus did not take is tried again.
-const AGAIN: Duration = Duration::from_millis(500);
-/// How long a run waits to be taken up. What is older may be a copy that somebody kept, of a run that has ended since.
-const KEPT: Duration = Duration::from_secs(24 * 3600);
+/// The maximum size of a Noise message, less room for its overhead.
+const MAX_RECORD_BYTES: usize = 65_000;
+/// How often a run renews its entry.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(5);
+/// How long an entry must stay unchanged to count as abandoned. This exceeds the time that a NATS
+/// cluster may take to elect a new leader.
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(20);
+/// The delay before retrying a failed JetStream request.
+const RETRY_DELAY: Duration = Duration::from_millis(500);
+/// How long a run can be taken over. An older record could be a replayed copy from a run that has
+/// since ended.
+const MAX_RECORD_AGE: Duration = Duration::from_secs(24 * 3600);
 
-/// What a run does, for who takes it up.
+/// What another controller needs to take over a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RunRecord {
-    /// The ID under which hosts write down what its tasks came to.
+    /// The ID under which hosts record the run's task results.
     pub(crate) run: String,
-    /// Who began it.
+    /// The user who started the run.
     pub(crate) by: String,
-    /// What the playbooks are called wherever their repository is cloned.
+    /// The project name, which is the same in every clone of the repository.
     pub(crate) project: String,
-    /// The commit that is checked out, if they have a repository.
+    /// The checked-out commit, if the playbooks are in a repository.
     pub(crate) commit: Option<String>,
-    /// Where the command was given: a folder below that of the repository.
+    /// The working directory, relative to the repository root.
     pub(crate) folder: PathBuf,
-    /// The playbooks, as seen from there.
+    /// The playbooks, relative to the working directory.
     pub(crate) playbooks: Vec<PathBuf>,
-    /// The arguments of this program.
+    /// The command-line arguments.
     pub(crate) arguments: Vec<String>,
 }
 
-/// What is sealed for a peer.
+/// The plaintext that is encrypted for a peer.
 #[derive(Debug, Serialize, Deserialize)]
 struct Letter {
     protocol: u32,
-    /// Seconds since 1970.
+    /// The Unix time of writing, in seconds.
     written: u64,
     record: RunRecord,
 }
 
-/// The value of an entry: a letter for each peer.
+/// The value of an entry: one encrypted copy per peer.
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Letters(Vec<Sealed>);
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Sealed(#[serde(with = "modules::wire::bytes")] Vec<u8>);
 
-/// A run that says it goes on, until it is told to stop that.
+/// A run whose heartbeat is being sent, until it is stopped or dropped.
 pub(crate) struct KeptRun {
     entry: Arc<Entry>,
     beats: AbortHandle,
@@ -76,11 +81,11 @@ struct Entry {
     bucket: kv::Store,
     key: KeyPair,
     peers: Vec<KeyLine>,
-    /// None once the run is over.
+    /// `None` once the run has ended.
     record: tokio::sync::Mutex<Option<RunRecord>>,
 }
 
-/// A run whose controller says nothing any more.
+/// An abandoned run, whose controller has stopped sending heartbeats.
 pub(crate) struct LeftRun {
     pub(crate) record: RunRecord,
     bucket: kv::Store,
@@ -88,16 +93,16 @@ pub(crate) struct LeftRun {
     revision: u64,
 }
 
-/// Returns the error that run records cannot be kept in JetStream, with `why` as its cause.
+/// Returns the error for a failure to store run records in JetStream, with `why` as its cause.
 fn jetstream_error(why: &dyn std::fmt::Display) -> Box<Diagnostic> {
     let error = Diagnostic::new(Kind::System, "the bus does not keep what other controllers need to take up runs").note(why.to_string());
     Box::new(error.hint("JetStream has to be on: `nats-server --jetstream`; `engine bus permissions` prints what it has to allow"))
 }
 
 impl Bus {
-    /// Returns true if other controllers may take up the runs of this one.
+    /// Returns true if other controllers may take over this controller's runs.
     pub(crate) fn has_peers(&self) -> bool {
-        // What is wrong with the file is told of when it is used.
+        // An invalid file is reported when it is used.
         self.address.folder.peers().map_or(true, |peers| !peers.is_empty())
     }
 
@@ -118,18 +123,19 @@ impl Bus {
         let beating = entry.clone();
         let beats = tokio::spawn(async move {
             loop {
-                tokio::time::sleep(BEAT).await;
-                // While the bus is away, nobody can take the run up either.
+                tokio::time::sleep(HEARTBEAT_INTERVAL).await;
+                // While the bus is down, no peer can take over the run either.
                 let _ = beating.write().await;
             }
         });
         Ok(Some(KeptRun { entry, beats: beats.abort_handle() }))
     }
 
-    /// Returns the runs of peers whose heartbeat has stopped. Waits for `SILENCE` to be sure, unless there are no runs at all.
+    /// Returns the runs of peers whose heartbeat has stopped. Waits for `HEARTBEAT_TIMEOUT` to be sure,
+    /// unless there are no runs at all.
     ///
     /// # Errors
-    /// The bus cannot be asked.
+    /// The bus cannot be queried.
     pub(crate) async fn left(&self) -> Result<Vec<LeftRun>> {
         let joined = self.joined().await?;
         let peers = self.address.folder.peers()?;
@@ -138,18 +144,18 @@ impl Bus {
         if before.is_empty() {
             return Ok(Vec::new());
         }
-        tokio::time::sleep(SILENCE).await;
+        tokio::time::sleep(HEARTBEAT_TIMEOUT).await;
         let now = entries(&bucket).await?;
         let same = now.into_iter().filter(|entry| before.iter().any(|old| (&old.key, old.revision) == (&entry.key, entry.revision)));
         let opened = same.filter_map(|entry| {
-            let record = open(&entry.value, &entry.key, &joined.key, &peers)?;
+            let record = decrypt_record(&entry.value, &entry.key, &joined.key, &peers)?;
             Some(LeftRun { record, bucket: bucket.clone(), value: entry.value, revision: entry.revision })
         });
         Ok(opened.collect())
     }
 }
 
-/// The bucket, made where there is none: on three servers if there are as many.
+/// Returns the bucket, creating it if necessary, with three replicas if the cluster allows.
 async fn bucket(client: &Client) -> Result<kv::Store> {
     let (context, is_cluster) = (jetstream::new(client.clone()), client.server_info().cluster.is_some());
     if let Ok(bucket) = context.get_key_value(BUCKET).await {
@@ -159,16 +165,16 @@ async fn bucket(client: &Client) -> Result<kv::Store> {
         bucket: BUCKET.to_owned(),
         description: "runs of engine, for controllers that take them up".to_owned(),
         history: 1,
-        max_age: KEPT,
+        max_age: MAX_RECORD_AGE,
         num_replicas,
         ..kv::Config::default()
     };
-    // A cluster that has just begun has no leader yet.
+    // A cluster that has just started has no leader yet.
     for _ in 0..if is_cluster { 10 } else { 0 } {
         if let Ok(bucket) = context.create_key_value(config(3)).await {
             return Ok(bucket);
         }
-        tokio::time::sleep(AGAIN).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
     context.create_key_value(config(1)).await.map_err(|e| jetstream_error(&e))
 }
@@ -192,7 +198,7 @@ impl Entry {
     async fn write(&self) -> Result<()> {
         let record = self.record.lock().await;
         let Some(record) = record.as_ref() else { return Ok(()) };
-        let value = seal(record, &self.key, &self.peers)?;
+        let value = encrypt_record(record, &self.key, &self.peers)?;
         self.bucket.put(&record.run, value.into()).await.map(drop).map_err(|e| jetstream_error(&e))
     }
 }
@@ -203,9 +209,10 @@ impl KeptRun {
         self.beats.abort();
         let Some(record) = self.entry.record.lock().await.take() else { return };
         let began = Instant::now();
-        // A cluster that has lost a server takes a while to agree on another leader. What stays there is taken up, and found to be done.
-        while self.entry.bucket.purge(&record.run).await.is_err() && began.elapsed() < SILENCE {
-            tokio::time::sleep(AGAIN).await;
+        // A cluster that has lost a server needs time to elect a leader. If the record remains, a
+        // peer takes over the run and finds it finished.
+        while self.entry.bucket.purge(&record.run).await.is_err() && began.elapsed() < HEARTBEAT_TIMEOUT {
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 }
@@ -217,7 +224,8 @@ impl Drop for KeptRun {
 }
 
 impl LeftRun {
-    /// Claims the abandoned run for this controller by compare-and-swap. Returns false if that fails, as when another was faster.
+    /// Claims the abandoned run for this controller by compare-and-swap. Returns false if that
+    /// fails, for example because another controller was faster.
     pub(crate) async fn claim(&mut self) -> bool {
         let claimed = self.bucket.update(&self.record.run, self.value.clone(), self.revision).await;
         claimed.map(|revision| self.revision = revision).is_ok()
@@ -225,7 +233,7 @@ impl LeftRun {
 
     /// Purges the abandoned run's record, unless it was rewritten since it was read or claimed. Ignores errors.
     pub(crate) async fn forget(&self) {
-        // What stays there is looked at once more.
+        // A record that remains is examined again later.
         let _ = self.bucket.purge_expect_revision(&self.record.run, Some(self.revision)).await;
     }
 }
@@ -236,15 +244,15 @@ fn now() -> u64 {
 
 /// Returns a Noise builder with this machine's private key, bound to the run's ID.
 fn builder<'a>(run: &'a str, own: &'a KeyPair) -> std::result::Result<snow::Builder<'a>, snow::Error> {
-    // Bound to its entry, so that the bus cannot put it into another one.
+    // Bind the ciphertext to its entry, so that the bus cannot move it to another.
     snow::Builder::new(NOISE.parse()?).local_private_key(&own.private)?.prologue(run.as_bytes())
 }
 
 /// Encrypts a run record once for each peer, and returns the encoded value of its bucket entry.
-fn seal(record: &RunRecord, own: &KeyPair, peers: &[KeyLine]) -> Result<Vec<u8>> {
+fn encrypt_record(record: &RunRecord, own: &KeyPair, peers: &[KeyLine]) -> Result<Vec<u8>> {
     let letter = encode(&Letter { protocol: PROTOCOL, written: now(), record: record.clone() });
-    if letter.len() > MOST {
-        return Err(jetstream_error(&format!("the command has {} bytes, and {MOST} are the most", letter.len())));
+    if letter.len() > MAX_RECORD_BYTES {
+        return Err(jetstream_error(&format!("the command has {} bytes, and {MAX_RECORD_BYTES} are the most", letter.len())));
     }
     let one = |peer: &KeyLine| {
         let mut noise = builder(&record.run, own)?.remote_public_key(&peer.key)?.build_initiator()?;
@@ -258,8 +266,8 @@ fn seal(record: &RunRecord, own: &KeyPair, peers: &[KeyLine]) -> Result<Vec<u8>>
 }
 
 /// Decrypts this machine's copy of a run record from a bucket entry. Returns `None` unless a peer wrote it, for this run and protocol
-/// version, within `KEPT`.
-fn open(value: &[u8], run: &str, own: &KeyPair, peers: &[KeyLine]) -> Option<RunRecord> {
+/// version, within `MAX_RECORD_AGE`.
+fn decrypt_record(value: &[u8], run: &str, own: &KeyPair, peers: &[KeyLine]) -> Option<RunRecord> {
     let Letters(letters) = decode(value)?;
     let letter = letters.iter().find_map(|Sealed(sealed)| {
         let mut noise = builder(run, own).ok()?.build_responder().ok()?;
@@ -268,7 +276,7 @@ fn open(value: &[u8], run: &str, own: &KeyPair, peers: &[KeyLine]) -> Option<Run
         let writer = noise.get_remote_static()?;
         peers.iter().any(|peer| peer.key == writer).then(|| decode::<Letter>(&letter[..length]))?
     })?;
-    let is_fresh = now().abs_diff(letter.written) <= KEPT.as_secs();
+    let is_fresh = now().abs_diff(letter.written) <= MAX_RECORD_AGE.as_secs();
     (letter.protocol == PROTOCOL && is_fresh && letter.record.run == run).then_some(letter.record)
 }
 
@@ -297,16 +305,16 @@ mod tests {
             playbooks: vec!["site.yaml".into()],
             arguments: vec!["apply".into(), "-e".into(), "secret=1".into()],
         };
-        let value = seal(&record, &desk, &[line(&spare), line(&other)]).unwrap();
+        let value = encrypt_record(&record, &desk, &[line(&spare), line(&other)]).unwrap();
         assert!(!value.windows(6).any(|part| part == b"secret"));
-        let read = |own: &KeyPair, run: &str, from: &KeyPair| open(&value, run, own, &[line(from)]);
+        let read = |own: &KeyPair, run: &str, from: &KeyPair| decrypt_record(&value, run, own, &[line(from)]);
         assert_eq!(read(&spare, &record.run, &desk), Some(record.clone()));
         assert_eq!(read(&other, &record.run, &desk), Some(record.clone()));
-        // Not for this machine; not by whom it trusts; put into the entry of another run.
+        // Wrong recipient; untrusted writer; moved to another run's entry.
         assert_eq!(read(&stranger, &record.run, &desk), None);
         assert_eq!(read(&spare, &record.run, &other), None);
         assert_eq!(read(&spare, "20260101T000000Z-0002", &desk), None);
-        let long = RunRecord { arguments: vec!["x".repeat(MOST)], ..record };
-        assert!(seal(&long, &desk, &[line(&spare)]).unwrap_err().notes[0].contains("the most"));
+        let long = RunRecord { arguments: vec!["x".repeat(MAX_RECORD_BYTES)], ..record };
+        assert!(encrypt_record(&long, &desk, &[line(&spare)]).unwrap_err().notes[0].contains("the most"));
     }
 }

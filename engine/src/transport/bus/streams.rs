@@ -1,4 +1,4 @@
-//! The streams of a program that runs on the other side of a tunnel.
+//! The streams of a command that runs at the other end of a tunnel.
 
 use super::tunnel::PIECE;
 use futures::channel::mpsc;
@@ -7,10 +7,11 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use tokio::io::AsyncWrite;
 
-/// How many bytes of a stream may be on their way before the other side has taken them up.
+/// The flow-control window: how many unconsumed bytes of a stream may be in flight.
 pub(super) const ROOM: usize = 2 << 20;
 
-/// The standard input of a program: what is written comes out of the receiver in pieces. Equal writes make equal pieces.
+/// A command's stdin. Writes arrive at the receiver as chunks, and identical writes produce
+/// identical chunks.
 pub(super) struct Input(mpsc::Sender<Vec<u8>>);
 
 impl Input {

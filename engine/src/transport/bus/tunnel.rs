@@ -1,8 +1,9 @@
-//! An encrypted, ordered stream of messages between two machines, over a bus that may lose, repeat or read what it carries.
+//! An encrypted, ordered message stream between two machines, over a bus that may lose, duplicate
+//! or read packets.
 //!
-//! A packet is its number and a Noise message. The number is the nonce: a packet that was forged, changed or taken from another tunnel does not
-//! open, and one that comes again is left out. What the other side has not confirmed is sent again, so a broker that goes down for a while
-//! costs only time.
+//! A packet is a sequence number followed by a Noise message. The number is the nonce, so a packet
+//! that is forged, modified or copied from another tunnel fails to decrypt, and duplicates are
+//! dropped. Unacknowledged packets are retransmitted, so a short broker outage only causes a delay.
 
 use async_nats::{Client, StatusCode, Subscriber};
 use bytes::Bytes;
@@ -13,33 +14,36 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, mpsc, watch};
 
-/// The most of a stream that fits into a message: Noise ends at 65,535 bytes with its own.
+/// The maximum stream data per message. Noise messages are limited to 65,535 bytes, including
+/// overhead.
 pub(super) const PIECE: usize = 60_000;
-/// How many bytes may be on their way.
-const ROOM: usize = 8 << 20;
-/// What a message takes of the room beside its content, so that small ones cannot overrun a broker either.
-const LEAST: usize = 1 << 10;
-/// The numbers of packets that only confirm others.
-const CONFIRMS: u64 = 1 << 63;
-/// After how many messages, or how long, they are confirmed.
-const MANY: u32 = 32;
-const SOON: Duration = Duration::from_millis(20);
-/// When what was not confirmed is sent again.
-const AGAIN: Duration = Duration::from_secs(3);
-/// How often something is said at least, and how long silence may last.
-const BEAT: Duration = Duration::from_secs(5);
-const SILENCE: Duration = Duration::from_secs(60);
-/// How long NATS may say that nobody listens at the other end: who lost its server comes back to another one within seconds.
-const ABSENCE: Duration = Duration::from_secs(10);
+/// The maximum number of unacknowledged bytes in flight.
+const WINDOW_BYTES: usize = 8 << 20;
+/// Each message uses this much of the window on top of its payload, so that many small messages
+/// cannot overrun a broker.
+const MESSAGE_OVERHEAD_BYTES: usize = 1 << 10;
+/// The first sequence number for acknowledgement packets.
+const FIRST_ACK_NUMBER: u64 = 1 << 63;
+/// An acknowledgement is sent after this many messages, or after this delay.
+const ACK_EVERY: u32 = 32;
+const ACK_DELAY: Duration = Duration::from_millis(20);
+/// The delay before unacknowledged packets are retransmitted.
+const RETRANSMIT_AFTER: Duration = Duration::from_secs(3);
+/// The keepalive interval, and how long the peer may stay silent.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(5);
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long NATS may report no responders. A peer that loses its server reconnects to another
+/// within seconds.
+const NO_RESPONDERS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One end of a tunnel.
 pub(super) struct Tunnel {
     client: Client,
-    /// Where the other end listens, and where this one does.
+    /// The subjects that the peer and this end subscribe to.
     to: String,
     own: String,
     cipher: StatelessTransportState,
-    /// Numbers are given, and packets published, one after the other.
+    /// Ensures that packets are published in sequence order.
     turn: tokio::sync::Mutex<()>,
     state: Mutex<State>,
     room: Semaphore,
@@ -47,23 +51,24 @@ pub(super) struct Tunnel {
 }
 
 struct State {
-    /// The number of the next packet.
+    /// The sequence number of the next packet.
     next: u64,
-    /// The next number of a confirmation.
+    /// The counter for the sequence numbers of acknowledgements.
     confirmation: u64,
-    /// What was not confirmed yet, with what each takes of the room.
+    /// Unacknowledged packets, each with its share of the window.
     waiting: VecDeque<(Bytes, usize)>,
-    /// When something was sent, heard, and confirmed for the last time.
+    /// When a packet was last sent, received and acknowledged.
     sent: Instant,
     heard: Instant,
     moved: Instant,
-    /// Since when NATS has said that nobody listens at the other end.
+    /// When NATS first reported no responders at the other end.
     absent: Option<Instant>,
 }
 
 impl Tunnel {
-    /// Starts a tunnel from a finished Noise handshake, publishing to the subject `to` and listening at `own`. Also returns the receiver of
-    /// incoming messages, which ends with the tunnel.
+    /// Starts a tunnel from a finished Noise handshake, publishing to the subject `to` and
+    /// listening on `own`. Also returns the receiver of incoming messages, which closes with the
+    /// tunnel.
     pub(super) fn begin(
         client: Client,
         handshake: HandshakeState,
@@ -80,26 +85,28 @@ impl Tunnel {
             turn: tokio::sync::Mutex::default(),
             state: Mutex::new(State {
                 next: 0,
-                confirmation: CONFIRMS,
+                confirmation: FIRST_ACK_NUMBER,
                 waiting: VecDeque::new(),
                 sent: now,
                 heard: now,
                 moved: now,
                 absent: None,
             }),
-            room: Semaphore::new(ROOM),
+            room: Semaphore::new(WINDOW_BYTES),
             over: watch::Sender::new(false),
         });
-        // Nobody but the consumer holds it up, and the room of each stream bounds what may lie here.
+        // An unbounded channel is safe, because each stream's flow control limits what can queue
+        // here.
         let (deliver, messages) = mpsc::unbounded_channel();
         tokio::spawn(receive(tunnel.clone(), inbox, deliver));
-        tokio::spawn(tend(tunnel.clone()));
+        tokio::spawn(maintain(tunnel.clone()));
         Ok((tunnel, messages))
     }
 
-    /// Sends a message of at most [`PIECE`] bytes and a little, once there is room; false if the tunnel is over.
+    /// Sends a message of at most [`PIECE`] bytes plus a small header, waiting for space in the
+    /// window. Returns false if the tunnel is closed.
     pub(super) async fn send(&self, message: &[u8]) -> bool {
-        let takes = message.len() + LEAST;
+        let takes = message.len() + MESSAGE_OVERHEAD_BYTES;
         let room = tokio::select! {
             room = self.room.acquire_many(takes as u32) => room,
             () = self.ended() => return false,
@@ -108,7 +115,7 @@ impl Tunnel {
         room.forget();
         let _turn = self.turn.lock().await;
         let number = self.state().next;
-        let Some(packet) = self.seal(number, message) else { return false };
+        let Some(packet) = self.encrypt_packet(number, message) else { return false };
         {
             let mut state = self.state();
             state.next += 1;
@@ -121,7 +128,7 @@ impl Tunnel {
         self.client.publish(self.to.clone(), packet).await.is_ok()
     }
 
-    /// Waits until the tunnel is over.
+    /// Waits until the tunnel is closed.
     pub(super) async fn ended(&self) {
         // The sender lives as long as the tunnel.
         let _ = self.over.subscribe().wait_for(|over| *over).await;
@@ -141,7 +148,7 @@ impl Tunnel {
     }
 
     /// Encrypts a message into a packet that begins with its sequence number, which is also the nonce.
-    fn seal(&self, number: u64, message: &[u8]) -> Option<Bytes> {
+    fn encrypt_packet(&self, number: u64, message: &[u8]) -> Option<Bytes> {
         let mut packet = vec![0; 8 + message.len() + 16];
         packet[..8].copy_from_slice(&number.to_le_bytes());
         let length = self.cipher.write_message(number, message, &mut packet[8..]).ok()?;
@@ -166,8 +173,8 @@ impl Tunnel {
             state.confirmation += 1;
             state.confirmation
         };
-        if let Some(packet) = self.seal(number, &expected.to_le_bytes()) {
-            // If it gets lost, the next one says the same.
+        if let Some(packet) = self.encrypt_packet(number, &expected.to_le_bytes()) {
+            // Acknowledgements are cumulative, so losing one is harmless.
             let _ = self.client.publish(self.to.clone(), packet).await;
         }
     }
@@ -196,7 +203,7 @@ async fn receive(tunnel: Arc<Tunnel>, mut inbox: Subscriber, deliver: mpsc::Unbo
     loop {
         let packet = tokio::select! {
             packet = inbox.next() => packet,
-            () = tokio::time::sleep(SOON), if owed > 0 => {
+            () = tokio::time::sleep(ACK_DELAY), if owed > 0 => {
                 tunnel.confirm(expected).await;
                 owed = 0;
                 continue;
@@ -213,21 +220,22 @@ async fn receive(tunnel: Arc<Tunnel>, mut inbox: Subscriber, deliver: mpsc::Unbo
             let mut state = tunnel.state();
             (state.heard, state.absent) = (Instant::now(), None);
         }
-        if number >= CONFIRMS {
+        if number >= FIRST_ACK_NUMBER {
             if let Ok(upto) = message[..].try_into() {
                 tunnel.confirmed(u64::from_le_bytes(upto));
             }
             continue;
         }
         owed += 1;
-        // What comes again was confirmed too late; what comes too early follows once more after the one that was lost.
+        // Drop duplicates, which follow a late acknowledgement, and out-of-order packets, which are
+        // retransmitted after the lost one.
         if number == expected {
             expected += 1;
             if !message.is_empty() && deliver.send(message).is_err() {
                 break;
             }
         }
-        if owed >= MANY {
+        if owed >= ACK_EVERY {
             tunnel.confirm(expected).await;
             owed = 0;
         }
@@ -236,7 +244,7 @@ async fn receive(tunnel: Arc<Tunnel>, mut inbox: Subscriber, deliver: mpsc::Unbo
 }
 
 /// Resends unacknowledged packets, sends keepalives, and closes the tunnel when the other side is silent or absent for too long.
-async fn tend(tunnel: Arc<Tunnel>) {
+async fn maintain(tunnel: Arc<Tunnel>) {
     while !tunnel.is_over() {
         tokio::select! {
             () = tokio::time::sleep(Duration::from_secs(1)) => {}
@@ -244,22 +252,22 @@ async fn tend(tunnel: Arc<Tunnel>) {
         }
         let (silent, idle, late, absent) = {
             let state = tunnel.state();
-            let late = !state.waiting.is_empty() && state.moved.elapsed() > AGAIN;
-            (state.heard.elapsed(), state.sent.elapsed(), late, state.absent.is_some_and(|since| since.elapsed() > ABSENCE))
+            let late = !state.waiting.is_empty() && state.moved.elapsed() > RETRANSMIT_AFTER;
+            (state.heard.elapsed(), state.sent.elapsed(), late, state.absent.is_some_and(|since| since.elapsed() > NO_RESPONDERS_TIMEOUT))
         };
-        if silent > SILENCE || absent {
+        if silent > SILENCE_TIMEOUT || absent {
             tunnel.close();
         } else if late {
             let _turn = tunnel.turn.lock().await;
             let waiting: Vec<Bytes> = tunnel.state().waiting.iter().map(|(packet, _)| packet.clone()).collect();
             for packet in waiting {
-                // Where a reply is asked for, NATS itself says if nobody listens.
+                // With a reply subject, NATS reports if there are no responders.
                 if tunnel.client.publish_with_reply(tunnel.to.clone(), tunnel.own.clone(), packet).await.is_err() {
                     return tunnel.close();
                 }
             }
             tunnel.state().moved = Instant::now();
-        } else if idle > BEAT {
+        } else if idle > HEARTBEAT_INTERVAL {
             tunnel.send(&[]).await;
         }
     }

@@ -1,4 +1,5 @@
-//! What a worker does: it connects to hosts for controllers, starts programs there, and hands their streams on.
+//! The bus worker: connects to hosts on behalf of controllers, starts commands on them and relays
+//! their streams.
 
 use super::client::BusAddress;
 use super::keys::{BusFolder, KeyLine, KeyPair, NOISE, checked_name, subject_part};
@@ -18,50 +19,51 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{Notify, Semaphore, mpsc};
 
-/// How many connections a worker opens at the same time.
-const CONNECTING: usize = 32;
-/// How many hosts a worker has room for, unless the system allows it fewer open files.
-const HOSTS: usize = 100_000;
+/// The maximum number of connections that a worker opens concurrently.
+const MAX_CONCURRENT_CONNECTS: usize = 32;
+/// The number of hosts that the open file limit is raised for, if the system allows it.
+const MAX_HOSTS: usize = 100_000;
 
-/// Whom a worker reaches.
+/// The hosts that a worker serves.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reach {
-    /// Hosts by ssh: those of this site, or those that name none.
+    /// SSH hosts in this site, or those without a site if `None`.
     Site(Option<String>),
-    /// Only the machine that it runs on.
+    /// Only the machine that the worker runs on.
     ThisHost,
 }
 
-/// How a worker is to work.
+/// A worker's configuration.
 #[derive(Debug, Clone)]
 pub struct WorkerOptions {
     /// The bus.
     pub address: BusAddress,
-    /// Its name, by which controllers trust its key.
+    /// The worker's name, under which controllers trust its key.
     pub name: String,
-    /// Whom it reaches.
+    /// The hosts that the worker serves.
     pub reach: Reach,
 }
 
-/// A worker, as all of its tunnels see it.
+/// Worker state shared by all its tunnels.
 struct Worker {
     name: String,
     reach: Reach,
     key: KeyPair,
     folder: BusFolder,
     client: Client,
-    /// This program, which answers ssh when it asks for a password.
+    /// This program's path, used as ssh's askpass helper.
     program: PathBuf,
     connecting: Semaphore,
 }
 
-/// Serves controllers until the bus is gone for good. `ready` is called once it can be reached.
+/// Serves controllers until the bus connection is permanently lost. `ready` is called once the
+/// worker is reachable.
 ///
 /// # Errors
-/// When there is no key, no controller is trusted, or the bus refuses this machine.
+/// There is no key, no controller is trusted, or the bus rejects this machine.
 pub async fn serve(options: WorkerOptions, ready: impl FnOnce()) -> Result<()> {
     checked_name(&options.name)?;
-    make_room(HOSTS);
+    make_room(MAX_HOSTS);
     let folder = options.address.folder.clone();
     let key = folder.key()?;
     folder.controllers()?;
@@ -71,8 +73,8 @@ pub async fn serve(options: WorkerOptions, ready: impl FnOnce()) -> Result<()> {
     let mut greeted = client.subscribe(format!("engine.worker.{}", subject_part(&options.name))).await.map_err(system)?;
     let program = std::env::current_exe().unwrap_or_default();
     let worker =
-        Arc::new(Worker { name: options.name, reach: options.reach, key, folder, client, program, connecting: Semaphore::new(CONNECTING) });
-    // The broker has heard of the subscriptions once it answers.
+        Arc::new(Worker { name: options.name, reach: options.reach, key, folder, client, program, connecting: Semaphore::new(MAX_CONCURRENT_CONNECTS) });
+    // Flush, so that the broker has registered the subscriptions.
     let _ = worker.client.flush().await;
     ready();
     loop {
@@ -95,11 +97,11 @@ impl Worker {
             Reach::ThisHost => (None, true),
         };
         let announcement = Announcement { name: self.name.clone(), key: self.key.public.clone(), site, is_host, protocol: PROTOCOL };
-        // Who asked asks again.
+        // If this is lost, the controller queries again.
         let _ = self.client.publish(reply, encode(&announcement).into()).await;
     }
 
-    /// Answers a controller, and serves it if it is trusted.
+    /// Answers a controller's handshake, and serves the controller if it is trusted.
     async fn greet(self: Arc<Self>, greeting: Message) {
         let Some(reply) = greeting.reply else { return };
         let accepted = self.accept(&greeting.payload);
@@ -111,7 +113,7 @@ impl Worker {
             let _ = self.client.publish(reply, encode(&welcome).into()).await;
             return;
         };
-        // Before the answer, so that nothing that follows it is missed.
+        // Subscribe before replying, so that no message is missed.
         let [own, to] = ["in", "out"].map(|end| format!("engine.tunnel.{id}.{end}"));
         let Ok(inbox) = self.client.subscribe(own.clone()).await else { return };
         if self.client.publish(reply, encode(&welcome).into()).await.is_err() {
@@ -122,8 +124,9 @@ impl Worker {
         }
     }
 
-    /// Checks a controller's greeting; only the key that the Noise handshake authenticates decides on trust. Returns the tunnel's ID, the
-    /// handshake reply and the handshake state, or the reason for refusing.
+    /// Verifies a controller's handshake. Trust depends only on the key that Noise authenticates.
+    /// Returns the tunnel's ID, the handshake reply and the handshake state, or the reason for
+    /// rejection.
     fn accept(&self, payload: &[u8]) -> Result<(String, Vec<u8>, HandshakeState), String> {
         let hello: Hello = decode(payload).ok_or("it does not understand this controller")?;
         if hello.protocol != PROTOCOL {
@@ -142,7 +145,7 @@ impl Worker {
         let mut nothing = vec![0; hello.noise.len()];
         handshake.read_message(&hello.noise, &mut nothing).map_err(refuse)?;
         let key = handshake.get_remote_static().unwrap_or_default().to_vec();
-        // Read each time: a key that was taken out of the file counts no more.
+        // Reread the file each time, so that removing a key revokes it for new connections.
         let trusted = self.folder.controllers().map_err(|e| e.summary.clone())?;
         if !trusted.iter().any(|line: &KeyLine| line.key == key) {
             return Err(format!("it does not trust this controller: {} is not in its file `controllers`", BASE64.encode(&key)));
@@ -153,11 +156,11 @@ impl Worker {
         Ok((hello.id, noise, handshake))
     }
 
-    /// Connects to a host, if it is one that this worker reaches.
+    /// Connects to a host, if this worker serves it.
     async fn connect(&self, connection: &Connection) -> Result<Transport> {
         match (&self.reach, &connection.kind) {
             (Reach::Site(_), ConnectionKind::Ssh(_) | ConnectionKind::SshClient(..)) => {
-                // It closes with the worker only.
+                // The semaphore stays open for as long as the worker runs.
                 let _turn = self.connecting.acquire().await;
                 Transport::open(connection, &self.program).await
             }
@@ -167,24 +170,24 @@ impl Worker {
     }
 }
 
-/// What a worker does for one controller.
+/// A worker's session with one controller.
 struct Service {
     worker: Arc<Worker>,
     tunnel: Arc<Tunnel>,
-    routes: Mutex<HashMap<u32, Arc<Way>>>,
+    routes: Mutex<HashMap<u32, Arc<HostConnection>>>,
     channels: Mutex<HashMap<u32, Program>>,
 }
 
-/// An open way to a host.
-struct Way {
+/// An open connection to a host.
+struct HostConnection {
     connection: Connection,
     transport: tokio::sync::Mutex<Transport>,
 }
 
-/// A program on a host, as far as the controller has a say in it.
+/// The controller's handles to a command running on a host.
 struct Program {
     input: Option<mpsc::UnboundedSender<Vec<u8>>>,
-    /// What may still be sent of its streams before the controller has taken up more.
+    /// The flow-control windows for stdout and stderr.
     rooms: [Arc<Semaphore>; 2],
 }
 
@@ -193,14 +196,14 @@ impl Service {
         Arc::new(Service { worker, tunnel, routes: Mutex::default(), channels: Mutex::default() })
     }
 
-    /// Does what the controller says, until it leaves or is gone.
+    /// Handles the controller's messages until it leaves or the tunnel closes.
     async fn listen(self: Arc<Self>, mut messages: mpsc::UnboundedReceiver<Vec<u8>>) {
         let mut received = Received::default();
         while let Some(message) = messages.recv().await {
             match decode(&message) {
                 Some(ToWorker::Connect { route, connection }) => drop(tokio::spawn(self.clone().connect(route, *connection))),
                 Some(ToWorker::Start { route, channel, script }) => {
-                    // What is written to it may come before it has started.
+                    // Input may arrive before the command has started.
                     let (input, pieces) = mpsc::unbounded_channel();
                     let rooms = [(); 2].map(|()| Arc::new(Semaphore::new(ROOM)));
                     lock(&self.channels).insert(channel, Program { input: Some(input), rooms: rooms.clone() });
@@ -209,7 +212,7 @@ impl Service {
                 Some(ToWorker::Input { channel, piece }) => {
                     let Some(data) = received.bytes(piece) else { break };
                     if let Some(input) = lock(&self.channels).get(&channel).and_then(|program| program.input.as_ref()) {
-                        // It may have ended.
+                        // The command may have exited.
                         let _ = input.send(data);
                     }
                 }
@@ -229,25 +232,25 @@ impl Service {
             }
         }
         self.tunnel.close();
-        // The end of its input is what a program on a host notices.
+        // Closing stdin is how commands on the hosts notice the end of the session.
         lock(&self.channels).clear();
     }
 
     /// Sends a message to the controller. Returns false if the tunnel is closed.
-    async fn tell(&self, message: &FromWorker) -> bool {
+    async fn send_to_controller(&self, message: &FromWorker) -> bool {
         self.tunnel.send(&encode(message)).await
     }
 
     /// Sends the controller the outcome of the `Connect` or `Start` request with this number.
     async fn answer(&self, number: u32, result: Result<()>) {
         let trouble = result.err().map(|error| Trouble::of(&error));
-        self.tell(&FromWorker::Answer { number, trouble }).await;
+        self.send_to_controller(&FromWorker::Answer { number, trouble }).await;
     }
 
     /// Connects to a host, stores the connection under `route`, and reports the outcome to the controller.
     async fn connect(self: Arc<Self>, route: u32, connection: Connection) {
         let opened = self.worker.connect(&connection).await.map(|transport| {
-            lock(&self.routes).insert(route, Arc::new(Way { connection, transport: tokio::sync::Mutex::new(transport) }));
+            lock(&self.routes).insert(route, Arc::new(HostConnection { connection, transport: tokio::sync::Mutex::new(transport) }));
         });
         self.answer(route, opened).await;
     }
@@ -283,25 +286,25 @@ impl Service {
         let errors = tokio::spawn(self.clone().read(channel, Stream::Errors, stderr, errors_room, heard.clone()));
         let code = tokio::select! {
             code = ending => code,
-            // A host that is gone says nothing at all.
+            // A dead host produces no output at all.
             () = async { tokio::select! { () = transport.silence() => {} () = heard.notified() => std::future::pending().await } } => 255,
             () = self.tunnel.ended() => 255,
         };
-        self.tell(&FromWorker::Ended { channel, code }).await;
+        self.send_to_controller(&FromWorker::Ended { channel, code }).await;
         if code == 255 {
             output.abort();
             errors.abort();
             for stream in [Stream::Output, Stream::Errors] {
-                self.tell(&FromWorker::OutputEnd { channel, stream }).await;
+                self.send_to_controller(&FromWorker::OutputEnd { channel, stream }).await;
             }
         }
-        // Something that it left behind may still write.
+        // A background process that it left behind may still be writing.
         let _ = (output.await, errors.await);
         lock(&self.channels).remove(&channel);
     }
 
-    /// Starts a program; over a new connection where the one that stood turns out to be dead.
-    async fn begin(&self, way: &Way, script: &str) -> Result<(Transport, Channel)> {
+    /// Starts a command, reconnecting if the existing connection is dead.
+    async fn begin(&self, way: &HostConnection, script: &str) -> Result<(Transport, Channel)> {
         let host = &way.connection.host;
         let mut transport = way.transport.lock().await;
         let started = if transport.alive().await { transport.start(host, script).await.ok() } else { None };
@@ -317,12 +320,12 @@ impl Service {
     /// Writes the controller's input to a program's stdin, granting flow-control credit for each piece, and closes it at the end.
     async fn write(self: Arc<Self>, channel: u32, mut pieces: mpsc::UnboundedReceiver<Vec<u8>>, mut stdin: impl AsyncWrite + Unpin) {
         while let Some(piece) = pieces.recv().await {
-            // A program that reads no more has its reasons: its end tells.
+            // If the command has stopped reading, its exit status reports why.
             let _ = stdin.write_all(&piece).await;
             if pieces.is_empty() {
                 let _ = stdin.flush().await;
             }
-            self.tell(&FromWorker::Room { channel, bytes: piece.len() as u32 }).await;
+            self.send_to_controller(&FromWorker::Room { channel, bytes: piece.len() as u32 }).await;
         }
         let _ = stdin.shutdown().await;
     }
@@ -344,11 +347,11 @@ impl Service {
                 () = self.tunnel.ended() => return,
             };
             room.into_iter().for_each(tokio::sync::SemaphorePermit::forget);
-            if !self.tell(&FromWorker::Output { channel, stream, data: buffer[..length].to_vec() }).await {
+            if !self.send_to_controller(&FromWorker::Output { channel, stream, data: buffer[..length].to_vec() }).await {
                 return;
             }
         }
-        self.tell(&FromWorker::OutputEnd { channel, stream }).await;
+        self.send_to_controller(&FromWorker::OutputEnd { channel, stream }).await;
     }
 }
 

@@ -1,26 +1,27 @@
-//! Who asks: the chain of places that credentials come from.
+//! The AWS credential provider chain.
 //!
 //! Sources: <https://docs.aws.amazon.com/boto3/latest/guide/credentials.html> for the order,
-//! <https://docs.aws.amazon.com/sdkref/latest/guide/standardized-credentials.html> for what each place holds.
+//! <https://docs.aws.amazon.com/sdkref/latest/guide/standardized-credentials.html> for each
+//! provider.
 
 use super::{Client, Profiles, endpoint, instance_metadata, query::Query, single_sign_on};
 use crate::{Environment, Failure, Result};
 use serde_json::Value as Json;
 use std::process::Command;
 
-/// A profile may take a role for which another one takes a role, but not for ever.
-const DEPTH: usize = 10;
+/// Limits role chaining through `source_profile`, which could otherwise loop forever.
+const MAX_ROLE_CHAIN_DEPTH: usize = 10;
 
-/// An access key, with the token that belongs to it if it is good for a while only.
+/// An access key, with its session token if the key is temporary.
 #[derive(Clone)]
 pub struct Credentials {
-    /// The key's name.
+    /// The access key ID.
     pub access_key: String,
-    /// The key.
+    /// The secret access key.
     pub secret_key: String,
-    /// The token.
+    /// The session token.
     pub token: Option<String>,
-    /// Where they were found, for messages.
+    /// The source of the credentials, for error messages.
     pub source: String,
 }
 
@@ -30,24 +31,24 @@ impl std::fmt::Debug for Credentials {
     }
 }
 
-/// What a file of the user says about who asks.
+/// Authentication options from the user's own files.
 #[derive(Clone, Default)]
 pub struct Chosen {
-    /// An access key with its secret and token.
+    /// The access key ID, secret access key and session token.
     pub key: Option<(String, String, Option<String>)>,
-    /// A profile of the configuration files.
+    /// The name of a profile in the AWS configuration files.
     pub profile: Option<String>,
-    /// A role to take on, by its ARN.
+    /// The ARN of a role to assume.
     pub role: Option<String>,
 }
 
-/// The process around, and what it has configured.
+/// Resolves credentials from the environment and the AWS configuration files.
 pub struct Chain<'a> {
-    /// The variables.
+    /// The process environment.
     pub around: &'a Environment,
     /// The configuration files.
     pub profiles: Profiles,
-    /// Where roles are taken on.
+    /// The region of the STS endpoint used to assume roles.
     pub region: String,
 }
 
@@ -64,7 +65,7 @@ impl<'a> Chain<'a> {
     pub fn find(&self, chosen: &Chosen) -> Result<Credentials> {
         let found = self.base_credentials(chosen)?;
         match &chosen.role {
-            Some(role) => self.assumed(found, role, &[], self.profile(chosen)),
+            Some(role) => self.assume_role(found, role, &[], self.profile(chosen)),
             None => Ok(found),
         }
     }
@@ -87,16 +88,16 @@ impl<'a> Chain<'a> {
             let failure = Failure::new(format!("AWS has no profile `{profile}` here")).hint("`aws configure list-profiles` lists them");
             return Err(Box::new(if known.is_empty() { failure } else { failure.note(format!("there are: {known}")) }));
         }
-        // A profile that the file names comes before variables.
+        // An explicitly chosen profile takes precedence over environment variables.
         let of_variables = || if chosen.profile.is_none() { self.of_variables() } else { None };
         if let Some(found) = of_variables() {
             return Ok(found);
         }
-        if let Some(found) = self.of_profile(profile, DEPTH)? {
+        if let Some(found) = self.profile_credentials(profile, MAX_ROLE_CHAIN_DEPTH)? {
             return Ok(found);
         }
         if let (Some(file), Some(role)) = (self.around.get("AWS_WEB_IDENTITY_TOKEN_FILE"), self.around.get("AWS_ROLE_ARN")) {
-            return self.by_web_identity(file, role, self.around.get("AWS_ROLE_SESSION_NAME"), profile);
+            return self.assume_role_with_web_identity(file, role, self.around.get("AWS_ROLE_SESSION_NAME"), profile);
         }
         let found = match instance_metadata::of_container(self.around)? {
             Some(found) => Some(found),
@@ -123,16 +124,16 @@ impl<'a> Chain<'a> {
 
     /// Resolves a profile's credentials by its role, keys, single sign-on or `credential_process`; `None` if it has none. `depth` limits
     /// chained roles.
-    fn of_profile(&self, profile: &str, depth: usize) -> Result<Option<Credentials>> {
+    fn profile_credentials(&self, profile: &str, depth: usize) -> Result<Option<Credentials>> {
         let get = |key: &str| self.profiles.get(profile, key);
         if depth == 0 {
             return Err(Box::new(Failure::new(format!("the profile `{profile}` takes on roles in a circle"))));
         }
         if let Some(role) = get("role_arn") {
             if let Some(file) = get("web_identity_token_file") {
-                return self.by_web_identity(file, role, get("role_session_name"), profile).map(Some);
+                return self.assume_role_with_web_identity(file, role, get("role_session_name"), profile).map(Some);
             }
-            let first = self.source_of(profile, depth)?;
+            let first = self.source_credentials(profile, depth)?;
             let given = |key: &str, name: &'static str| get(key).map(|value| (name, value.to_owned()));
             let more: Vec<(&str, String)> = [
                 given("external_id", "ExternalId"),
@@ -146,7 +147,7 @@ impl<'a> Chain<'a> {
                 let failure = Failure::new(format!("the profile `{profile}` asks for a code of a second device"));
                 return Err(Box::new(failure.hint("take the role on before, and set what it gives as AWS_ACCESS_KEY_ID and its kin")));
             }
-            return self.assumed(first, role, &more, profile).map(Some);
+            return self.assume_role(first, role, &more, profile).map(Some);
         }
         if let (Some(access_key), Some(secret_key)) = (get("aws_access_key_id"), get("aws_secret_access_key")) {
             return Ok(Some(Credentials {
@@ -159,22 +160,22 @@ impl<'a> Chain<'a> {
         if get("sso_account_id").is_some() {
             return single_sign_on::credentials(profile, &self.profiles, self.around).map(Some);
         }
-        get("credential_process").map(|line| self.of_program(line, profile)).transpose()
+        get("credential_process").map(|line| self.run_credential_process(line, profile)).transpose()
     }
 
     /// Returns the credentials with which a profile's role is assumed, by its `source_profile` or `credential_source`.
-    fn source_of(&self, profile: &str, depth: usize) -> Result<Credentials> {
+    fn source_credentials(&self, profile: &str, depth: usize) -> Result<Credentials> {
         let none =
             |place: &str| Box::new(Failure::new(format!("{place} has no credentials to take on the role of the profile `{profile}`")));
         if let Some(source) = self.profiles.get(profile, "source_profile") {
-            // One that names itself has its keys beside the role.
+            // A profile that is its own source holds both the keys and the role.
             if source == profile {
                 let key = |name: &str| self.profiles.get(profile, name).map(str::to_owned);
                 let (access_key, secret_key) = key("aws_access_key_id").zip(key("aws_secret_access_key")).ok_or_else(|| none("it"))?;
                 let source = format!("the profile `{profile}`");
                 return Ok(Credentials { access_key, secret_key, token: key("aws_session_token"), source });
             }
-            return self.of_profile(source, depth - 1)?.ok_or_else(|| none(&format!("the profile `{source}`")));
+            return self.profile_credentials(source, depth - 1)?.ok_or_else(|| none(&format!("the profile `{source}`")));
         }
         match self.profiles.get(profile, "credential_source") {
             Some("Environment") => self.of_variables().ok_or_else(|| none("the environment")),
@@ -188,14 +189,14 @@ impl<'a> Chain<'a> {
     }
 
     /// Runs a profile's `credential_process` in a shell and parses the credentials from its stdout.
-    fn of_program(&self, line: &str, profile: &str) -> Result<Credentials> {
+    fn run_credential_process(&self, line: &str, profile: &str) -> Result<Credentials> {
         let failed =
             |why: String| Box::new(Failure::new(format!("the `credential_process` of the profile `{profile}` gives nothing")).note(why));
         let output = Command::new("sh").args(["-c", line]).output().map_err(|e| failed(e.to_string()))?;
         if !output.status.success() {
             return Err(failed(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
         }
-        // What it printed may be a secret, so it is not in the message.
+        // The output may contain secrets, so keep it out of the error message.
         let said: Json = serde_json::from_slice(&output.stdout).map_err(|e| failed(format!("it printed no JSON: {e}")))?;
         of_json(&said, ["AccessKeyId", "SecretAccessKey", "SessionToken"], &format!("the program of the profile `{profile}`"))
             .ok_or_else(|| failed("AccessKeyId and SecretAccessKey are not in its output".into()))
@@ -207,7 +208,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Calls STS `AssumeRole` with the credentials `first` and the extra parameters `more`, and returns the role's credentials.
-    fn assumed(&self, first: Credentials, role: &str, more: &[(&str, String)], profile: &str) -> Result<Credentials> {
+    fn assume_role(&self, first: Credentials, role: &str, more: &[(&str, String)], profile: &str) -> Result<Credentials> {
         let client = self.security_token_service(first, profile);
         let mut query = Query::new("AssumeRole", "2011-06-15").with("RoleArn", role);
         if !more.iter().any(|(name, _)| *name == "RoleSessionName") {
@@ -216,7 +217,7 @@ impl<'a> Chain<'a> {
         self.role(&client, more.iter().fold(query, |query, (name, value)| query.with(*name, value)), role)
     }
 
-    fn by_web_identity(&self, file: &str, role: &str, session: Option<&str>, profile: &str) -> Result<Credentials> {
+    fn assume_role_with_web_identity(&self, file: &str, role: &str, session: Option<&str>, profile: &str) -> Result<Credentials> {
         let path = self.around.path(file);
         let token = std::fs::read_to_string(&path)
             .map_err(|e| Box::new(Failure::new(format!("cannot read the web identity {}", path.display())).note(e.to_string())))?;

@@ -1,7 +1,8 @@
-//! The address of a service in a region.
+//! Resolves the endpoint URL of an AWS service in a region.
 //!
-//! Sources: <https://docs.aws.amazon.com/sdkref/latest/guide/feature-ss-endpoints.html> for what people configure,
-//! <https://docs.aws.amazon.com/general/latest/gr/rande.html> for the usual ones.
+//! Sources: <https://docs.aws.amazon.com/sdkref/latest/guide/feature-ss-endpoints.html> for
+//! configured endpoints, <https://docs.aws.amazon.com/general/latest/gr/rande.html> for the
+//! defaults.
 
 use super::Profiles;
 use crate::Environment;
@@ -18,12 +19,12 @@ pub fn endpoint(service: &str, region: &str, profile: &str, profiles: &Profiles,
     };
     match configured().filter(|_| !ignored) {
         Some(url) => url.trim_end_matches('/').to_owned(),
-        None => public(&service.replace([' ', '_'], "").to_lowercase(), region, around),
+        None => public_endpoint(&service.replace([' ', '_'], "").to_lowercase(), region, around),
     }
 }
 
 /// Returns a service's public endpoint URL in a region, honouring the FIPS and dual-stack variables.
-fn public(service: &str, region: &str, around: &Environment) -> String {
+fn public_endpoint(service: &str, region: &str, around: &Environment) -> String {
     let dual = around.flag("AWS_USE_DUALSTACK_ENDPOINT");
     let suffix = match region {
         region if region.starts_with("cn-") => {

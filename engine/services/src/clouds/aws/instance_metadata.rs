@@ -1,4 +1,4 @@
-//! Credentials of the machine or container that this program runs on.
+//! Credentials from the role of the EC2 instance or container that this program runs on.
 //!
 //! Sources: <https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/instancedata-data-retrieval.html>,
 //! <https://docs.aws.amazon.com/sdkref/latest/guide/feature-container-credentials.html>.
@@ -8,10 +8,10 @@ use crate::{Environment, Failure, Result};
 use host::clients::http::{self, Request};
 use std::time::Duration;
 
-const NAMES: [&str; 3] = ["AccessKeyId", "SecretAccessKey", "Token"];
+const CREDENTIAL_FIELDS: [&str; 3] = ["AccessKeyId", "SecretAccessKey", "Token"];
 
 /// Returns the base URL of the EC2 instance metadata service; `None` if `AWS_EC2_METADATA_DISABLED` is set.
-fn of_instance_address(around: &Environment) -> Option<String> {
+fn instance_metadata_url(around: &Environment) -> Option<String> {
     if around.flag("AWS_EC2_METADATA_DISABLED") {
         return None;
     }
@@ -23,22 +23,23 @@ fn of_instance_address(around: &Environment) -> Option<String> {
 }
 
 /// Returns the URL of the container credentials endpoint; `None` if the environment names none.
-fn of_container_address(around: &Environment) -> Option<String> {
+fn container_credentials_url(around: &Environment) -> Option<String> {
     let relative = || around.get("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI").map(|path| format!("http://169.254.170.2{path}"));
     relative().or_else(|| around.get("AWS_CONTAINER_CREDENTIALS_FULL_URI").map(str::to_owned))
 }
 
 /// Builds a GET request to a metadata service, without proxy and with a short timeout, by default one second.
 fn request(url: &str, around: &Environment) -> Request {
-    // Who is no instance must not wait long.
+    // Fail fast on machines that are not EC2 instances.
     let seconds = around.get("AWS_METADATA_SERVICE_TIMEOUT").and_then(|text| text.parse().ok()).unwrap_or(1.0);
     let timeout = Duration::try_from_secs_f64(seconds).unwrap_or(Duration::from_secs(1));
     Request { timeout, use_proxy: false, ..Request::get(url) }
 }
 
-/// The credentials of an instance's role; nothing where this machine is none, or has no role.
+/// Returns the credentials of the instance's role; `None` if this machine is not an EC2 instance or
+/// has no role.
 pub(super) fn of_instance(around: &Environment) -> Result<Option<Credentials>> {
-    let Some(root) = of_instance_address(around) else { return Ok(None) };
+    let Some(root) = instance_metadata_url(around) else { return Ok(None) };
     let mut session = request(&format!("{root}/latest/api/token"), around);
     session.method = "PUT".into();
     session.headers.push(("X-aws-ec2-metadata-token-ttl-seconds".into(), "21600".into()));
@@ -56,13 +57,13 @@ pub(super) fn of_instance(around: &Environment) -> Result<Option<Credentials>> {
     let lacking = || Failure::new(format!("this instance's role `{role}` gives no credentials"));
     let answer = ask(&role).ok_or_else(|| Box::new(lacking()))?;
     let json = crate::json(&answer)?;
-    let found = of_json(&json, NAMES, &format!("this instance's role `{role}`"));
+    let found = of_json(&json, CREDENTIAL_FIELDS, &format!("this instance's role `{role}`"));
     found.map(Some).ok_or_else(|| Box::new(lacking().note(json.get("Code").map(ToString::to_string).unwrap_or_default())))
 }
 
-/// The credentials of a container's role; nothing where it has none.
+/// Returns the credentials of the container's role; `None` if it has no role.
 pub(super) fn of_container(around: &Environment) -> Result<Option<Credentials>> {
-    let Some(url) = of_container_address(around) else { return Ok(None) };
+    let Some(url) = container_credentials_url(around) else { return Ok(None) };
     let mut request = request(&url, around);
     let of_file = || around.get("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE").and_then(|path| std::fs::read_to_string(around.path(path)).ok());
     if let Some(token) = of_file().or_else(|| around.get("AWS_CONTAINER_AUTHORIZATION_TOKEN").map(str::to_owned)) {
@@ -73,22 +74,22 @@ pub(super) fn of_container(around: &Environment) -> Result<Option<Credentials>> 
     if answer.status != Some(200) {
         return Err(Box::new(failed().note(format!("{} {}", answer.status.unwrap_or_default(), answer.reason))));
     }
-    of_json(&crate::json(&answer)?, NAMES, "this container's role").map(Some).ok_or_else(|| Box::new(failed()))
+    of_json(&crate::json(&answer)?, CREDENTIAL_FIELDS, "this container's role").map(Some).ok_or_else(|| Box::new(failed()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Nobody is asked here: these are the addresses that would be.
+    /// Only checks the URLs; no request is sent.
     #[test]
     fn addresses() {
-        let instance = |pairs: &[(&str, &str)]| of_instance_address(&Environment::of(pairs.iter().copied()));
+        let instance = |pairs: &[(&str, &str)]| instance_metadata_url(&Environment::of(pairs.iter().copied()));
         assert_eq!(instance(&[]).as_deref(), Some("http://169.254.169.254"));
         assert_eq!(instance(&[("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE", "IPv6")]).as_deref(), Some("http://[fd00:ec2::254]"));
         assert_eq!(instance(&[("AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://127.0.0.1:1/")]).as_deref(), Some("http://127.0.0.1:1"));
         assert_eq!(instance(&[("AWS_EC2_METADATA_DISABLED", "true")]), None);
-        let container = |pairs: &[(&str, &str)]| of_container_address(&Environment::of(pairs.iter().copied()));
+        let container = |pairs: &[(&str, &str)]| container_credentials_url(&Environment::of(pairs.iter().copied()));
         assert_eq!(container(&[]), None);
         assert_eq!(container(&[("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "/v2/x")]).as_deref(), Some("http://169.254.170.2/v2/x"));
         assert_eq!(container(&[("AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://127.0.0.1:1/x")]).as_deref(), Some("http://127.0.0.1:1/x"));

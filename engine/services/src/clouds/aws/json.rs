@@ -1,4 +1,4 @@
-//! Services that take JSON and answer in it: Systems Manager and Secrets Manager.
+//! The AWS JSON protocol, used by Systems Manager and Secrets Manager.
 //!
 //! Source: <https://docs.aws.amazon.com/secretsmanager/latest/userguide/asm_access.html>.
 
@@ -8,10 +8,11 @@ use host::clients::http::Request;
 use serde_json::Value as Json;
 
 impl Client<'_> {
-    /// Calls a read-only action of an AWS JSON API, such as `AmazonSSM.GetParameter`, and returns the parsed response.
+    /// Calls a read-only action of an AWS JSON API, such as `AmazonSSM.GetParameter`, and returns
+    /// the parsed response.
     ///
     /// # Errors
-    /// Nobody answers, the service refuses, or its answer is no JSON.
+    /// The service is unreachable, returns an error, or responds with invalid JSON.
     pub fn json(&self, action: &str, body: &Json) -> Result<Json> {
         let answer = self.send(Request {
             method: "POST".into(),

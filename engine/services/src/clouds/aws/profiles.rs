@@ -5,10 +5,10 @@
 use crate::Environment;
 use std::collections::HashMap;
 
-/// What stands in both files.
+/// The merged contents of both files.
 #[derive(Default)]
 pub struct Profiles {
-    /// By `profile NAME`, `sso-session NAME` or `services NAME`.
+    /// Keyed by `profile NAME`, `sso-session NAME` or `services NAME`.
     sections: HashMap<String, HashMap<String, String>>,
 }
 
@@ -21,7 +21,7 @@ impl Profiles {
         };
         let mut profiles = Profiles::default();
         profiles.add(&text("AWS_CONFIG_FILE", "~/.aws/config"), false);
-        // What both say counts as this one has it.
+        // The credentials file takes precedence.
         profiles.add(&text("AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials"), true);
         profiles
     }
@@ -47,7 +47,7 @@ impl Profiles {
             }
             let (Some(section), Some((key, value))) = (&section, trimmed.split_once('=')) else { continue };
             let key = key.trim().to_ascii_lowercase();
-            // A comment begins after a blank.
+            // An inline comment must be preceded by a space.
             let value = [" #", " ;"].iter().fold(value, |value, mark| value.split(mark).next().unwrap_or_default()).trim();
             let key = match &around {
                 Some(outer) if line.starts_with([' ', '\t']) => format!("{outer}.{key}"),
@@ -60,7 +60,7 @@ impl Profiles {
         }
     }
 
-    /// Whether there is such a profile.
+    /// Returns whether the profile exists.
     pub fn has(&self, profile: &str) -> bool {
         self.sections.contains_key(&format!("profile {profile}"))
     }
@@ -75,7 +75,7 @@ impl Profiles {
         self.sections.get(&format!("{kind} {name}"))?.get(key).map(String::as_str).filter(|value| !value.is_empty())
     }
 
-    /// The names of all profiles, in order.
+    /// Returns the sorted names of all profiles.
     pub fn names(&self) -> Vec<&str> {
         let mut names: Vec<&str> = self.sections.keys().filter_map(|name| name.strip_prefix("profile ")).collect();
         names.sort_unstable();

@@ -1,4 +1,4 @@
-//! Services that take forms and answer in XML: EC2, RDS, STS.
+//! The AWS Query protocol (form-encoded requests, XML responses), used by EC2, RDS and STS.
 //!
 //! Source: <https://docs.aws.amazon.com/AWSEC2/latest/APIReference/Query-Requests.html>.
 
@@ -15,7 +15,7 @@ pub struct Query {
 }
 
 impl Query {
-    /// An action in a version of the service's interface.
+    /// Creates a query for an action in the given API version.
     pub fn new(action: &'static str, version: &str) -> Query {
         Query { action, parameters: vec![("Action".into(), action.into()), ("Version".into(), version.into())] }
     }
@@ -37,7 +37,7 @@ impl Client<'_> {
     /// Sends a read-only action of an AWS Query API and returns its parsed XML response.
     ///
     /// # Errors
-    /// Nobody answers, the service refuses, or its answer is no XML.
+    /// The service is unreachable, returns an error, or responds with invalid XML.
     pub fn ask(&self, query: &Query) -> Result<Answer> {
         let body: Vec<String> = query.parameters.iter().map(|(name, value)| format!("{}={}", encoded(name), encoded(value))).collect();
         let answer = self.send(Request {
@@ -55,18 +55,19 @@ impl Client<'_> {
         if status < 300 {
             return Ok(xml);
         }
-        // EC2 answers `Response/Errors/Error`, the others `ErrorResponse/Error`.
+        // EC2 returns `Response/Errors/Error`; other services return `ErrorResponse/Error`.
         let error = xml.at(&["Errors", "Error"]).or_else(|| xml.at(&["Error"]));
         let said = |name: &str| error.and_then(|error| xml.child(error, name)).map(|id| xml.content(id)).unwrap_or_default();
         let code = Some(said("Code")).filter(|code| !code.is_empty()).unwrap_or_else(|| format!("{status} {}", answer.reason));
         Err(Box::new(self.refused(&code, &said("Message"), status)))
     }
 
-    /// Sends a paginated query. `read` handles each page and returns the next page's token, which is sent as the parameter `token`, or
-    /// `None` after the last.
+    /// Sends a paginated query. `read` handles each page and returns the next page's token, which
+    /// is sent as the parameter `token`, or `None` after the last page.
     ///
     /// # Errors
-    /// As [`Client::ask`]; and a service that names the same next page for ever.
+    /// Same as [`Client::ask`]. Also fails if the service returns the same page token twice in a
+    /// row.
     pub fn pages(&self, query: &Query, token: &str, mut read: impl FnMut(&Answer) -> Option<String>) -> Result<()> {
         let mut next: Option<String> = None;
         loop {

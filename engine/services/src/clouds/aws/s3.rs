@@ -1,4 +1,4 @@
-//! Objects of S3, and of stores that speak as it does.
+//! Downloads objects from S3 and S3-compatible stores.
 //!
 //! Source: <https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObject.html>.
 
@@ -7,11 +7,11 @@ use crate::Result;
 use host::clients::http::Request;
 
 impl Client<'_> {
-    /// Downloads an S3 object; `None` if the key does not exist. `by_path` selects path-style addressing, with the bucket in the path
-    /// instead of the host name.
+    /// Downloads an S3 object; `None` if the key does not exist. `by_path` selects path-style
+    /// addressing, with the bucket in the path instead of the host name.
     ///
     /// # Errors
-    /// Nobody answers, or the service refuses.
+    /// The service is unreachable or returns an error.
     pub fn object(&self, bucket: &str, key: &str, by_path: bool) -> Result<Option<Vec<u8>>> {
         let url = object_address(&self.endpoint, bucket, key, by_path);
         let answer = self.send(Request::get(&url))?;
@@ -38,7 +38,7 @@ impl Client<'_> {
 fn object_address(endpoint: &str, bucket: &str, key: &str, by_path: bool) -> String {
     let key = key.trim_start_matches('/').split('/').map(encoded).collect::<Vec<_>>().join("/");
     match endpoint.split_once("://") {
-        // A certificate for all buckets does not cover names with dots.
+        // The wildcard certificate does not cover bucket names that contain dots.
         Some((scheme, host)) if !by_path && !bucket.contains('.') => format!("{scheme}://{bucket}.{host}/{key}"),
         _ => format!("{endpoint}/{}/{key}", encoded(bucket)),
     }

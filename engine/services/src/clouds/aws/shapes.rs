@@ -1,4 +1,4 @@
-//! What stands in answers in XML: names and types of each element, as the services document them.
+//! Schemas for XML responses: the documented name and type of each element.
 
 use crate::xml::Answer;
 use host::formats::xml::tree::Id;
@@ -6,8 +6,8 @@ use protocol::value::{Map, Value};
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-/// The tables, made from the models that the service publishes: a structure, and below it each member's element, its name in Ansible's
-/// spelling, and its type; `*` is a list.
+/// Shape tables, generated from the published service models. Each structure name is followed by
+/// one line per member: its XML element, its name in Ansible and its type. A `*` marks a list.
 static TABLES: LazyLock<HashMap<&'static str, HashMap<&'static str, Member>>> = LazyLock::new(|| {
     let mut tables: HashMap<&str, HashMap<&str, Member>> = HashMap::new();
     for text in [include_str!("shapes/ec2.txt"), include_str!("shapes/rds.txt")] {
@@ -32,7 +32,7 @@ struct Member {
     many: bool,
 }
 
-/// A structure of the tables, by its name in the service's documents.
+/// A structure in the shape tables, identified by its name in the service documentation.
 #[derive(Debug, Clone, Copy)]
 pub struct Shape(pub &'static str);
 
@@ -67,7 +67,7 @@ fn typed_value(answer: &Answer, id: Id, kind: &'static str) -> Value {
     }
 }
 
-/// `2026-01-02T03:04:05.000Z` as Ansible prints it: `2026-01-02T03:04:05+00:00`.
+/// Converts `2026-01-02T03:04:05.000Z` to Ansible's format, `2026-01-02T03:04:05+00:00`.
 fn time(text: &str) -> String {
     let Some(bare) = text.strip_suffix('Z') else { return text.to_owned() };
     match bare.split_once('.') {
@@ -94,7 +94,7 @@ mod tests {
         let simple = ["text", "integer", "number", "boolean", "time"];
         for (structure, members) in TABLES.iter() {
             for (element, member) in members {
-                // What has no members of its own would be read as nothing.
+                // A structure that is missing from the tables would be read as empty.
                 assert!(simple.contains(&member.kind) || TABLES.contains_key(member.kind), "{structure}.{element}: {}", member.kind);
             }
         }

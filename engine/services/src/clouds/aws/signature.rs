@@ -1,6 +1,7 @@
-//! Signatures of requests, version 4.
+//! AWS Signature Version 4.
 //!
-//! Source: <https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_sigv-create-signed-request.html>.
+//! Source:
+//! <https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_sigv-create-signed-request.html>.
 
 use super::Client;
 use host::clients::http::Request;
@@ -9,14 +10,14 @@ use ring::{digest, hmac};
 use std::fmt::Write;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// The time since 1970.
+/// Returns the current Unix time.
 pub(super) fn now() -> Duration {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
 fn hex(bytes: &[u8]) -> String {
     bytes.iter().fold(String::new(), |mut text, byte| {
-        // Writing into a text cannot fail.
+        // Writing to a `String` cannot fail.
         let _ = write!(text, "{byte:02x}");
         text
     })
@@ -42,7 +43,8 @@ pub fn encoded(text: &str) -> String {
 /// Signs a request with AWS Signature Version 4 at the Unix time `since`; without an access key it stays unsigned. Its URL must be encoded
 /// already, with the parameters in any order.
 pub(super) fn signed(mut request: Request, client: &Client<'_>, since: Duration) -> Request {
-    // Who takes on a role by a web identity has no key yet, and a signature would be refused.
+    // `AssumeRoleWithWebIdentity` is called before there is a key, and a signature would be
+    // rejected.
     if client.credentials.access_key.is_empty() {
         return request;
     }
@@ -55,7 +57,7 @@ pub(super) fn signed(mut request: Request, client: &Client<'_>, since: Duration)
     let host = authority.strip_suffix(usual).unwrap_or(authority).to_owned();
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let path = if path.is_empty() { "/" } else { path }.to_owned();
-    // All but S3 want the path encoded once more than it is sent.
+    // Every service except S3 expects the path to be encoded twice in the canonical request.
     let path = if client.service == "s3" { path } else { path.split('/').map(encoded).collect::<Vec<_>>().join("/") };
     let mut parameters: Vec<String> =
         query.split('&').filter(|p| !p.is_empty()).map(|p| if p.contains('=') { p.to_owned() } else { format!("{p}=") }).collect();
@@ -95,7 +97,8 @@ mod tests {
     use crate::Environment;
     use crate::aws::Credentials;
 
-    /// `get-vanilla` and `get-vanilla-query-order-key-case` of the suite that the service publishes for clients.
+    /// `get-vanilla` and `get-vanilla-query-order-key-case` from the Signature Version 4 test
+    /// suite.
     #[test]
     fn signs_as_in_the_published_suite() {
         let credentials = Credentials {

@@ -1,4 +1,4 @@
-//! Credentials for people who have signed in by `aws sso login`.
+//! Credentials for users who signed in with `aws sso login`.
 //!
 //! Source: <https://docs.aws.amazon.com/sdkref/latest/guide/feature-sso-credentials.html>.
 
@@ -8,7 +8,7 @@ use host::clients::http::Request;
 use host::formats::digest;
 use host::processes::environment::Moment;
 
-/// Asks for the credentials of a profile's role with the token that the login has left.
+/// Exchanges the cached login token for the credentials of a profile's role.
 pub(super) fn credentials(profile: &str, profiles: &Profiles, around: &Environment) -> Result<Credentials> {
     let session = profiles.get(profile, "sso_session");
     let of_both = |key: &str| session.and_then(|name| profiles.of("sso-session", name, key)).or_else(|| profiles.get(profile, key));
@@ -26,7 +26,7 @@ pub(super) fn credentials(profile: &str, profiles: &Profiles, around: &Environme
         .map_err(|_| again("nobody is signed in with the single sign-on"))?;
     let known: serde_json::Value = serde_json::from_str(&text).map_err(|_| again("the file of the login is damaged"))?;
     let field = |name: &str| known.get(name).and_then(serde_json::Value::as_str).unwrap_or_default();
-    // Times of the same form are in order as texts: 2026-11-21T04:54:01Z.
+    // Timestamps such as `2026-11-21T04:54:01Z` can be compared as strings.
     let now = Moment::at(signature::now(), 0).stamp().replace(' ', "T");
     if field("accessToken").is_empty() || field("expiresAt") < now.as_str() {
         return Err(again("the login has expired"));

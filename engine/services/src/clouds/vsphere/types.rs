@@ -1,4 +1,4 @@
-//! Values in the answers of vSphere, read as the types that its description gives them.
+//! Converts values in vSphere responses to the types declared in its API description.
 
 use crate::xml::Answer;
 use host::formats::xml::tree::Id;
@@ -6,7 +6,7 @@ use protocol::value::{Map, Value};
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-/// A type's members, after the name of the type that it extends.
+/// A type's base type and its own members.
 type Members = (Option<&'static str>, Vec<(&'static str, &'static str)>);
 
 static TYPES: LazyLock<HashMap<&'static str, Members>> = LazyLock::new(|| {
@@ -29,7 +29,7 @@ static TYPES: LazyLock<HashMap<&'static str, Members>> = LazyLock::new(|| {
     types
 });
 
-/// The members of a type with those that it inherits, which come first.
+/// Returns a type's members, inherited members first.
 fn members(of: &str) -> Vec<(&'static str, &'static str)> {
     let Some((base, own)) = TYPES.get(of) else { return Vec::new() };
     let mut all = base.map(members).unwrap_or_default();
@@ -37,7 +37,7 @@ fn members(of: &str) -> Vec<(&'static str, &'static str)> {
     all
 }
 
-/// What a property holds. Its element says of which type it is.
+/// Reads a property's value, using the type stated on its element.
 pub(super) fn property(answer: &Answer, of: Id) -> Value {
     let kind = answer.stated_type(of).unwrap_or("string");
     match kind.strip_prefix("ArrayOf") {
@@ -46,7 +46,7 @@ pub(super) fn property(answer: &Answer, of: Id) -> Value {
     }
 }
 
-/// A value of a declared type; its element may say that it is of a more special one.
+/// Reads a value of the `declared` type, unless its element states a subtype.
 fn value(answer: &Answer, of: Id, declared: &str) -> Value {
     let kind = answer.stated_type(of).unwrap_or(declared);
     let text = || answer.content(of);
@@ -61,7 +61,7 @@ fn value(answer: &Answer, of: Id, declared: &str) -> Value {
             Value::from(format!("vim.{}:{}", answer.attribute(of, "type").unwrap_or("ManagedObject"), text()))
         }
         kind if TYPES.contains_key(kind) => Value::from(structure(answer, of, kind)),
-        // A type that came with a later version: its parts are text.
+        // A type from a newer API version: read its members as strings.
         _ if answer.children(of).next().is_some() => {
             Value::map(answer.children(of).map(|(name, id)| (name.to_owned(), value(answer, id, "text"))))
         }

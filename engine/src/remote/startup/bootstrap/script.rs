@@ -1,28 +1,30 @@
-//! The shell line that finds the agent on a host, or receives it, and becomes it.
+//! Generates the bootstrap script, which finds or receives the agent on a host and executes it.
 
 use super::MARK;
 use crate::remote::startup::executable::{Executable, Form, Identity};
 use std::sync::Arc;
 
-/// Where the agent is looked for first, and put.
+/// Where to look for the agent first, and where to install it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Place {
-    /// The user's cache folder.
+    /// The user's cache directory.
     Home,
-    /// A folder for temporary files.
+    /// A temporary directory.
     Elsewhere,
-    /// The folder of root from which all users may start it.
+    /// A root-owned directory from which all users can run the agent.
     Shared,
 }
 
-/// Only root can make this folder, and a system's own cache is hardly ever on a file system that runs no programs.
-const SHARED: &str = "/var/cache/engine";
+/// Only root can create this directory, and the system cache is rarely mounted `noexec`.
+const SHARED_DIR: &str = "/var/cache/engine";
 
-/// The script, for any POSIX shell: one line without single quotes, backslashes or exclamation marks, so that it passes
-/// through csh and fish as well. Folders and files count only if they are the user's own and no links. The host chooses among the agents.
-/// `named` is a folder to put them in where the home folder is not possible.
+/// Returns the bootstrap script for any POSIX shell. It is one line without single quotes,
+/// backslashes or exclamation marks, so that it also survives csh and fish. It only trusts
+/// directories and files that the user owns and that are not symlinks. The host chooses among
+/// `agents`. `named` is a fallback directory if the home directory is unusable.
 ///
-/// A host that lacks the full agent gets its core agent, where there is one and the way is worth packing for, that is, there are `forms`.
+/// A host that lacks the full agent receives the core agent, if there is one and the transport is
+/// worth compressing for (`forms` is not empty).
 pub(super) fn script(
     agents: &[(Arc<Executable>, Identity)],
     forms: &[Form],
@@ -33,7 +35,7 @@ pub(super) fn script(
     let choices = agents.iter().map(|(agent, Identity { hash, size, core })| {
         let names: Vec<String> = agent.machine.names().map(|name| format!("\"{name}\"")).collect();
         let xz = if agent.comes_as(Form::Xz) { "1" } else { "" };
-        // Nobody but root could put the full agent beside a shared one.
+        // Only root could install the full agent next to a shared core agent.
         let core = core.as_ref().filter(|_| !forms.is_empty() && place != Place::Shared);
         let core = core.map_or_else(|| "C=; T=0".to_owned(), |core| format!("C={}; T={}", core.hash, core.size));
         format!("{}) k={}; H={hash}; S={size}; {core}; x={xz};;", names.join("|"), agent.machine.name)
@@ -41,9 +43,9 @@ pub(super) fn script(
     let choices: String = choices.collect();
     let tools = forms.iter().flat_map(|form| {
         let tools: &[(&str, &str)] = match form {
-            // apt uses these programs for packages, so they exist on hosts without zstd.
+            // apt decompresses packages with its helper, so it exists on hosts without zstd.
             Form::Zstd => &[("command -v zstd >/dev/null 2>&1", "zstd -dc"), ("[ -x /usr/lib/apt/apt-helper ]", "apt_dc")],
-            // Other programs of this name may not know the format.
+            // Other programs named `xz` may not support the format.
             Form::Xz => &[("[ -n \"$x\" ] && xz --version 2>/dev/null | grep -q Utils", "xz -dc")],
             Form::Gzip => &[("command -v gzip >/dev/null 2>&1", "gzip -dc")],
             Form::Raw => &[],
@@ -53,14 +55,14 @@ pub(super) fn script(
     let tools: String = tools.collect();
     let unlinked = |path: &str| format!("if [ -L \"{path}\" ]; then false; fi");
     let elsewhere = match place {
-        Place::Shared => format!("\"{SHARED}\""),
+        Place::Shared => format!("\"{SHARED_DIR}\""),
         _ => {
             let folders = named.into_iter().chain(["/var/tmp", "/tmp", "/dev/shm"]);
             folders.map(|folder| format!("\"{folder}/.engine-$i\"")).collect::<Vec<_>>().join(" ")
         }
     };
     let mode = if place == Place::Shared { 755 } else { 700 };
-    // What the last version has sent stays, for those who still use that.
+    // Keep the previous version's agents for controllers that still use them.
     let first_old = if agents.iter().any(|(_, identity)| identity.core.is_some()) { 4 } else { 3 };
     let lines = [
         "PATH=\"$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\"; export PATH".to_owned(),
@@ -69,7 +71,7 @@ pub(super) fn script(
         "c=; if [ -z \"$h\" ]; then :; elif [ -n \"$XDG_CACHE_HOME\" ] && [ -O \"$XDG_CACHE_HOME\" ]; then c=\"$XDG_CACHE_HOME\"; \
          elif [ -n \"$HOME\" ] && [ -O \"$HOME\" ]; then c=\"$HOME/.cache\"; fi"
             .to_owned(),
-        // An agent that was verified before and has not changed since is not read again.
+        // Skip hashing an agent that was verified before and has not changed.
         format!(
             "same() {{ [ -O \"$1\" ] && [ -O \"$1/seen-$2\" ] && [ -O \"$1/agent-$2\" ] && [ -x \"$1/agent-$2\" ] && {} && {} && {} && read -r o < \"$1/seen-$2\" && \
              s=$(stat -c \"%i %s %z/%a\" \"$1/agent-$2\" \"$1\" 2>/dev/null) && [ \"${{s%%/*}}\" = \"$o\" ] && [ \"${{s##*/}}\" = {mode} ]; }}",
@@ -77,12 +79,15 @@ pub(super) fn script(
             unlinked("$1/agent-$2"),
             unlinked("$1/seen-$2")
         ),
-        // Which agent it is: its name, hash and size, those of its core agent, and whether it is to be had packed by xz.
+        // Select the agent: its name, hash and size, those of its core agent, and whether it is
+        // available as xz.
         format!("fits() {{ case \"$1\" in {choices} *) false;; esac; }}"),
-        // The full agent, else the core agent, unless that has fetched a full one which is still to be verified.
+        // Prefer the full agent. Use the core agent unless it has fetched a full agent that still
+        // needs verifying.
         "ready() { same \"$1\" \"$H\" || { [ -n \"$C\" ] && if [ -e \"$1/agent-$H\" ]; then false; fi && same \"$1\" \"$C\" && H=$C; }; }"
             .to_owned(),
-        // This is the usual case, in which a single program has to be started. A home folder may be shared with other machines.
+        // The fast path, which starts only one program. Check the architecture, since a home
+        // directory may be shared between machines.
         "if [ -n \"$c\" ] && { read -r m < /proc/sys/kernel/arch; } 2>/dev/null && fits \"Linux $m\" && ready \"$c/engine\"; \
          then d=\"$c/engine\"; else u=$(umask); umask 077"
             .to_owned(),
@@ -97,7 +102,7 @@ pub(super) fn script(
         ),
         "apt_dc() { cat > \"$t.zst\"; /usr/lib/apt/apt-helper cat-file \"$t.zst\"; rm -f \"$t.zst\"; }".to_owned(),
         "has() { own \"$1\" && { same \"$1\" \"$H\" || { good \"$1/agent-$H\" && { keep \"$1\" \"$H\"; true; }; }; }; }".to_owned(),
-        // An agent that is unpacked on the way needs some room more, and a core agent leaves room for the full one.
+        // Decompression needs extra space, and a core agent must leave room for the full agent.
         "room() { r=$(df -Pk \"$1\" 2>/dev/null | tail -n 1 | { read -r a b c a o; echo \"$a\"; }); \
          if [ \"$r\" -lt \"$((R * 3 / 2048 + 64))\" ] 2>/dev/null; then false; fi; }"
             .to_owned(),
@@ -105,10 +110,10 @@ pub(super) fn script(
             "seek() {{ for p in \"${{c:+$c/engine}}\" {elsewhere}; do if [ -n \"$p\" ] && has \"$p\"; then d=\"$p\"; break; fi; done; }}"
         ),
         "d=; i=$(id -u); R=$((S + T)); w=full; seek".to_owned(),
-        // What root shares is root's alone to change, and was read when it came.
+        // Only root can modify the shared agent, and it was verified on upload.
         format!(
-            "if [ -z \"$d\" ] && [ \"$(stat -c \"%u %a\" {SHARED} 2>/dev/null)\" = \"0 755\" ] && \
-             [ \"$(stat -c \"%u %a %s\" \"{SHARED}/agent-$H\" 2>/dev/null)\" = \"0 755 $S\" ]; then d={SHARED}; fi"
+            "if [ -z \"$d\" ] && [ \"$(stat -c \"%u %a\" {SHARED_DIR} 2>/dev/null)\" = \"0 755\" ] && \
+             [ \"$(stat -c \"%u %a %s\" \"{SHARED_DIR}/agent-$H\" 2>/dev/null)\" = \"0 755 $S\" ]; then d={SHARED_DIR}; fi"
         ),
         "if [ -z \"$d\" ] && [ -n \"$C\" ]; then H=$C; S=$T; w=core; seek; fi".to_owned(),
         format!(
@@ -130,7 +135,7 @@ pub(super) fn script(
     lines.join("; ")
 }
 
-/// The command line of the agent, with the lock for a run that changes its host.
+/// Returns the agent's arguments, including the lock claim for a run that changes the host.
 pub(super) fn arguments(claim: Option<&str>) -> Vec<&str> {
     ["agent"].into_iter().chain(claim.into_iter().flat_map(|claim| ["--claim", claim])).collect()
 }

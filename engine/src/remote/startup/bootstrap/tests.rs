@@ -1,4 +1,4 @@
-//! Tests of what stands in `bootstrap.rs`.
+//! Tests for `bootstrap.rs`.
 
 use super::*;
 use crate::remote::startup::executable::{Executable, Identity};
@@ -8,14 +8,15 @@ use std::path::{Path, PathBuf};
 
 const CLAIM: &str = "Y2xhaW0";
 
-/// A shell script that stands for the program: it tells its first argument and a number, if the claim has come through.
+/// Creates a fake agent script that prints its first argument and `number` if it receives the
+/// claim.
 fn program(dir: &Path, number: u32) -> Program {
     let path = dir.join(format!("program-{number}"));
     std::fs::write(&path, format!("#!/bin/sh\n[ \"$2$3\" = --claim{CLAIM} ] && echo \"$1 {number} $(umask)\"\n")).unwrap();
     Program::at(&path)
 }
 
-/// Runs the script under a shell with this home and returns what the program said.
+/// Runs the bootstrap script in `shell` with this home directory, and returns the agent's output.
 async fn boot(shell: &[&str], home: &Path, program: &Program, forms: &[Form], before: &str) -> Result<String> {
     let home = format!("HOME={}", home.display());
     let mut forms = forms.to_vec();

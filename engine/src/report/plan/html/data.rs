@@ -1,4 +1,5 @@
-//! What the page's script reads: hosts with the same rows together, equal rows and texts once.
+//! The JSON data for the page's script. Hosts with the same rows are grouped, and rows and diffs
+//! are deduplicated.
 
 use super::timeline::Timed;
 use crate::plan::{Plan, PlannedChange, PlannedField, PlannedTask, Row};
@@ -39,7 +40,7 @@ struct Play<'a> {
     tasks: Vec<usize>,
 }
 
-/// A task: name, role, module, place.
+/// A task: name, role, module and location.
 #[derive(Serialize)]
 struct Task<'a> {
     #[serde(serialize_with = "one")]
@@ -52,7 +53,7 @@ struct Task<'a> {
     p: &'a str,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     h: bool,
-    /// True if it goes since it is no longer declared.
+    /// True if the task removes resources that are no longer declared.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     u: bool,
 }
@@ -64,7 +65,8 @@ struct Group {
     rows: Vec<usize>,
 }
 
-/// A row of a host: task, action, kind, name, reason, the task that decides it, whether others need it, who does it, fields.
+/// A row: task, action, kind, name, reason, the task that makes it unknown, whether it is a
+/// dependency, delegate, and fields.
 #[derive(Serialize)]
 struct Line<'a> {
     t: usize,
@@ -73,7 +75,7 @@ struct Line<'a> {
     k: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     n: Option<Cow<'a, str>>,
-    /// What runs, where that has several lines.
+    /// The script, if the command has several lines.
     #[serde(skip_serializing_if = "Option::is_none")]
     s: Option<Cow<'a, str>>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -88,7 +90,7 @@ struct Line<'a> {
     f: Vec<Attribute<'a>>,
 }
 
-/// An attribute: name, before, after, or the number of its diff.
+/// An attribute: its name, and either its old and new values or the index of its diff.
 #[derive(Serialize)]
 struct Attribute<'a> {
     #[serde(serialize_with = "one")]
@@ -101,19 +103,21 @@ struct Attribute<'a> {
     d: Option<usize>,
 }
 
-/// Serialises a one-line text with control and invisible characters escaped, which the page does not do itself.
+/// Serialises a single-line string with control and invisible characters escaped, which the page
+/// does not do itself.
 fn one<S: Serializer>(text: &str, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_str(&legible::line(text))
 }
 
-/// Serialises a list of texts with control and invisible characters escaped, keeping line breaks.
+/// Serialises a list of strings with control and invisible characters escaped, keeping line breaks.
 fn many<S: Serializer, T: AsRef<str>>(texts: &[T], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_seq(texts.iter().map(|text| legible::lines(text.as_ref())))
 }
 
-/// The data as JSON that may stand in a script element: what could end the element, or a line of a script, is escaped.
+/// Returns the data as JSON that is safe inside a `<script>` element: characters that could end the
+/// element or a JavaScript line are escaped.
 pub(crate) fn block(plan: &Plan, outline: &Outline<'_>, timeline: Option<&Timed>) -> String {
-    // Plain data with text as keys.
+    // Plain data with string keys always serialises.
     let json = serde_json::to_string(&data(plan, outline, timeline)).unwrap_or_default();
     let mut out = String::with_capacity(json.len() + json.len() / 16);
     for c in json.chars() {
@@ -176,7 +180,7 @@ fn lines<'a>(
     texts: &mut IndexSet<Cow<'a, str>>,
 ) -> Vec<Line<'a>> {
     let (about, why) = match &row.reason {
-        // What holds for many stands above them.
+        // Split off the general cause, which becomes a heading shared by many rows.
         Some(reason) if row.is_unknown() => outline::split(reason),
         reason => ("", reason.as_deref().unwrap_or_default()),
     };
@@ -191,7 +195,7 @@ fn lines<'a>(
     if row.failed {
         return vec![bare("failed")];
     }
-    // What it did before it failed stands below.
+    // Changes made before the failure are listed below it.
     let forgiven = (row.is_forgiven() && row.reason.is_some()).then(|| bare("failed"));
     if row.is_unknown() && row.changes.is_empty() {
         return vec![bare("unknown")];

@@ -1,4 +1,4 @@
-//! When what ran on which host, heard from a run.
+//! Records when each task ran on each host.
 
 use crate::event::{Changed, Event, Observer};
 use crate::report::legible::line;
@@ -8,17 +8,18 @@ use serde::Serialize;
 use std::sync::Mutex;
 use std::time::Instant;
 
-/// Hears a run and keeps when what ran.
+/// An observer that records task timings.
 pub struct Timeline {
     started: Instant,
     lanes: Mutex<IndexMap<String, Vec<Span>>>,
 }
 
-/// Task, when it began, how long it took, both in seconds, and what came of it: `yes` for changed, `bad` for failed, or nothing.
+/// A task's name, its start and duration in seconds, and its outcome: `yes` for changed, `bad` for
+/// failed, or empty.
 #[derive(Debug, Clone, Serialize)]
 struct Span(String, f64, f64, &'static str);
 
-/// What ran, host by host.
+/// Task timings by host.
 #[derive(Debug, Clone, Serialize)]
 pub struct Timed {
     whole: f64,
@@ -32,7 +33,7 @@ struct Lane {
 }
 
 impl Timeline {
-    /// For a run that starts now.
+    /// Creates a timeline that starts now.
     pub fn starting() -> Timeline {
         Timeline { started: Instant::now(), lanes: Mutex::default() }
     }

@@ -1,4 +1,4 @@
-//! Tests of what stands in `outline.rs`.
+//! Tests for `outline.rs`.
 
 use super::*;
 
