@@ -1,4 +1,4 @@
-//! The command line: one file a command.
+//! The command-line interface, with one file per command.
 
 mod ansible;
 mod apply;
@@ -119,7 +119,7 @@ fn is_agent_for_controller() -> bool {
     arguments.next().is_some_and(|first| first == "agent") && !arguments.any(|argument| argument.as_encoded_bytes().starts_with(b"--bus"))
 }
 
-/// Runs the program; the exit codes are those of [`crate::error`].
+/// Runs the program. The exit codes are defined in [`crate::error`].
 pub fn main() -> ExitCode {
     if !is_agent_for_controller()
         && let Err(error) = logging::start()
@@ -134,7 +134,8 @@ pub fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(error) => return explained(&error, EXIT_INPUT),
     };
-    // What changes hosts is judged by what became of them.
+    // For commands that change hosts, the exit code reports the outcome on the hosts even if the
+    // output could not be written.
     let tells = match &cli.command {
         Command::Apply(command) => !command.changes(),
         Command::Enroll(_) => false,

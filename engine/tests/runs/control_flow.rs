@@ -177,7 +177,7 @@ fn forced_handlers_run_once_at_the_end_of_the_section() {
     }
 }
 
-/// As in ansible-core 2.18 and 2.22.
+/// Matches the behaviour of ansible-core 2.18 and 2.22.
 #[test]
 fn failed_when_overrides_a_missing_template_but_not_an_invalid_one() {
     let tasks = "
