@@ -146,7 +146,8 @@ impl Run {
                     let name = self.templates.value(&import.file, &scope.shared())?.to_string();
                     let file = normalize_path(&playbook_file(&name, path.parent().unwrap_or(Path::new(""))));
                     if !file.is_file() {
-                        let missing = Diagnostic::input(format!("playbook `{name}` does not exist")).said(format!("Could not find or access '{}' on the Ansible Controller.", file.display()));
+                        let missing = Diagnostic::input(format!("playbook `{name}` does not exist"))
+                            .said(format!("Could not find or access '{}' on the Ansible Controller.", file.display()));
                         return Err(vec![missing.at(import.file.place()).note(format!("looked for {}", file.display()))]);
                     }
                     let mut around = imports.to_vec();

@@ -345,7 +345,8 @@ fn answer_all(output: &mut Output<impl Write>, events: &Receiver<Event>, childre
     let mut running: Option<AtWork> = None;
     loop {
         let due = output.due().map(|due| due.saturating_duration_since(Instant::now()));
-        let overrun = || running.as_ref().and_then(|at_work| Some((at_work.limit? + OVERRUN_GRACE).saturating_sub(at_work.since.elapsed())));
+        let overrun =
+            || running.as_ref().and_then(|at_work| Some((at_work.limit? + OVERRUN_GRACE).saturating_sub(at_work.since.elapsed())));
         let event = match due.or_else(overrun) {
             Some(left) => events.recv_timeout(left),
             None => events.recv().map_err(|_| RecvTimeoutError::Disconnected),

@@ -92,9 +92,12 @@ pub(crate) async fn on_host(ctx: &TaskContext<'_>, scope: &HostScope, module: &s
     };
     let mut gaps = args.shift_remove(GAPS);
     let covered = args.shift_remove(COVERED);
-    let given = ACCOUNT_ARGUMENTS.iter().any(|name| args.get(*name).is_some_and(|value| value.first_unknown().is_some())).then(|| args.clone());
+    let given =
+        ACCOUNT_ARGUMENTS.iter().any(|name| args.get(*name).is_some_and(|value| value.first_unknown().is_some())).then(|| args.clone());
     if let Some(what) = args.values().find_map(Value::first_unknown) {
-        let Some(known) = with_placeholders(ctx, scope, &args) else { return Ok(depends_on_unknown(ctx, scope, module, &args, what).await) };
+        let Some(known) = with_placeholders(ctx, scope, &args) else {
+            return Ok(depends_on_unknown(ctx, scope, module, &args, what).await);
+        };
         let what = Value::from(what);
         gaps = Some(if known.secret { what.into_secret() } else { what });
         args = known.args;

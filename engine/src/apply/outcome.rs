@@ -453,7 +453,11 @@ impl TaskOutcome {
             changes: if hidden { changes() } else { self.changes.iter().map(seen).collect() },
             seals: Vec::new(),
             value: if hidden { censored() } else { self.value.redacted() },
-            message: if hidden { self.message.as_ref().map(|_| HIDDEN_MESSAGE.into()) } else { self.message.as_deref().map(hidden_names::covered) },
+            message: if hidden {
+                self.message.as_ref().map(|_| HIDDEN_MESSAGE.into())
+            } else {
+                self.message.as_deref().map(hidden_names::covered)
+            },
             hint: if hidden { None } else { self.hint.clone() },
             problem: if hidden { None } else { self.problem.clone() },
             warnings: if hidden { Vec::new() } else { self.warnings.clone() },

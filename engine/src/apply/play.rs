@@ -7,11 +7,11 @@ pub(crate) mod order;
 pub(crate) mod steps;
 
 use crate::apply::run::batch::Batch;
+use crate::apply::run::batch::forced_handlers::ForcedHandlers;
 use crate::apply::run::batch::handler_table::HandlerTable;
 use crate::apply::run::batch::instance::instance;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::{Listing, PlayUse, Run, variables_of};
-use crate::apply::run::batch::forced_handlers::ForcedHandlers;
 use crate::error::{Diagnostic, Result};
 use crate::event::Event;
 use crate::graph::dag::{Dag, Strategy};

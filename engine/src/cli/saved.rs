@@ -39,8 +39,8 @@ impl Show {
             // Add the warning to the plan itself, so that it appears even if only stdout is kept,
             // as in a pull request comment.
             saved.plan.warnings.insert(0, EDITED_MESSAGE.into());
-            let warning =
-                Diagnostic::new(Kind::Stale, format!("the plan `{}` {EDITED_MESSAGE}", self.path.display())).hint("plan again, and review that");
+            let warning = Diagnostic::new(Kind::Stale, format!("the plan `{}` {EDITED_MESSAGE}", self.path.display()))
+                .hint("plan again, and review that");
             match self.show.is_text() {
                 true => print(&format!("{}\n", warning.render_warning(Paint::stdout().colour))),
                 false => tell(&warning.render_warning(Paint::stderr().colour)),

@@ -2,9 +2,9 @@
 
 pub mod roles;
 
+use super::servers::JsonResponse;
 use super::servers::{Server, escaped};
 use super::version;
-use super::servers::JsonResponse;
 use crate::error::{Diagnostic, Kind, Result};
 use data_encoding::HEXLOWER;
 use modules::host::web::{Request, joined};

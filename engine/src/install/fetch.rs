@@ -25,9 +25,9 @@ pub fn download(url: &str, server: &Server) -> Result<LargeContent> {
     // Large archives take longer than API responses.
     let request =
         Request { timeout: request.timeout * 10, patience: request.timeout, limit: PACKED, decompress: false, use_netrc: true, ..request };
-    let answer = server.send_with_retries(&request).map_err(|why| {
-        Box::new(Diagnostic::new(Kind::System, format!("{shown} cannot be downloaded: {why}")))
-    })?;
+    let answer = server
+        .send_with_retries(&request)
+        .map_err(|why| Box::new(Diagnostic::new(Kind::System, format!("{shown} cannot be downloaded: {why}"))))?;
     match answer.status {
         Some(200) => Ok(answer.body),
         status => {

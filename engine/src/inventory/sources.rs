@@ -13,7 +13,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 /// The file suffixes that are skipped by default in inventory directories.
-const DEFAULT_IGNORED_SUFFIXES: [&str; 12] = [".pyc", ".pyo", ".swp", ".bak", "~", ".rpm", ".md", ".txt", ".rst", ".orig", ".cfg", ".retry"];
+const DEFAULT_IGNORED_SUFFIXES: [&str; 12] =
+    [".pyc", ".pyo", ".swp", ".bak", "~", ".rpm", ".md", ".txt", ".rst", ".orig", ".cfg", ".retry"];
 
 /// The file that marks a directory as a Vagrant project.
 const VAGRANTFILE: &str = "Vagrantfile";

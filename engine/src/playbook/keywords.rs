@@ -322,7 +322,9 @@ impl Reader<'_> {
         let mut others = Vars::new();
         for (key, value) in map.as_map().unwrap_or_default().iter().filter(|(_, value)| !value.is_null()) {
             match key.as_str() {
-                Some(name) if KEYWORDS[..SHARED_KEYWORD_COUNT].iter().any(|(n, _, _)| *n == name) => others.push((name.to_string(), value.clone())),
+                Some(name) if KEYWORDS[..SHARED_KEYWORD_COUNT].iter().any(|(n, _, _)| *n == name) => {
+                    others.push((name.to_string(), value.clone()))
+                }
                 _ => {}
             }
         }

@@ -98,7 +98,8 @@ pub fn meant_among(task: &Arc<Task>, collections: &[String]) -> Arc<Task> {
 /// Returns `action.NAME` or `library.NAME` if a user's action plugin or module overrides the built-in module `name`.
 fn replacement(name: &str, collections: &[String]) -> Option<String> {
     let short = name.strip_prefix("ansible.legacy.").unwrap_or(name);
-    if !short.contains('.') && !NON_OVERRIDABLE_ACTIONS.contains(&short) && known_module(name) && action_among(short, collections).is_some() {
+    if !short.contains('.') && !NON_OVERRIDABLE_ACTIONS.contains(&short) && known_module(name) && action_among(short, collections).is_some()
+    {
         return Some(format!("{REPLACED_BY_ACTION}{short}"));
     }
     if short.contains('.') || PARTLY_CONTROLLER_MODULES.contains(&short) || controller_action(name).is_some() || !known_module(name) {
@@ -113,7 +114,8 @@ fn replacement(name: &str, collections: &[String]) -> Option<String> {
         MODULE_FILE_NAMES.lock().unwrap_or_else(PoisonError::into_inner).insert(key, names.clone());
         names
     });
-    (names.contains(short) && used_folders().iter().any(|folder| find_module_file(folder, short).is_some())).then(|| format!("{REPLACED}{short}"))
+    (names.contains(short) && used_folders().iter().any(|folder| find_module_file(folder, short).is_some()))
+        .then(|| format!("{REPLACED}{short}"))
 }
 
 /// Returns a module's name without the `library.` or `action.` prefix that marks an override.

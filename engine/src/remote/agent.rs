@@ -149,7 +149,8 @@ impl Agent {
         let link = Arc::new(Link::new(is_here(&tree)));
         tokio::spawn(write(stdin, outgoing, link.clone()));
         let (weak, host) = (frames.downgrade(), host.to_owned());
-        let reader = Reader { host: host.clone(), link: link.clone(), frames: weak, waiting: waiting.clone(), contents, packages, callbacks, full };
+        let reader =
+            Reader { host: host.clone(), link: link.clone(), frames: weak, waiting: waiting.clone(), contents, packages, callbacks, full };
         tokio::spawn(async move {
             reader.read(stdout, said, ending).await;
             let _ = end.send(true);
@@ -181,7 +182,15 @@ impl Agent {
         }
         let (number, module) = (request.id, request.module.clone());
         let speculative = request.turn.is_some_and(|turn| turn.ahead);
-        tracing::debug!(host = self.host, user = self.user, request = number, module, live = request.live, speculative, "sending a request");
+        tracing::debug!(
+            host = self.host,
+            user = self.user,
+            request = number,
+            module,
+            live = request.live,
+            speculative,
+            "sending a request"
+        );
         match wire::encode(&ToAgent::Run(request)) {
             // If this fails, the reader is about to report the cause to all pending requests.
             Ok(frame) => drop(self.frames.send(Compression::new(self.link.clone()).frame(frame)).await),

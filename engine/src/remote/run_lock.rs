@@ -77,7 +77,8 @@ impl LockingRun {
             };
             let RunIdentity { project, by, since, .. } = &holder;
             // A timeout of zero never waits, even for leftover processes.
-            let patience = self.patience.max(doing.as_ref().filter(|_| !self.patience.is_zero()).map_or(Duration::ZERO, |_| LEFTOVER_PROCESS_TIMEOUT));
+            let patience =
+                self.patience.max(doing.as_ref().filter(|_| !self.patience.is_zero()).map_or(Duration::ZERO, |_| LEFTOVER_PROCESS_TIMEOUT));
             let left = patience.saturating_sub(began.elapsed());
             let what = doing.map(|program| format!(": `{program}` comes to its end, though that run is gone")).unwrap_or_default();
             if left.is_zero() {

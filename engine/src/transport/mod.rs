@@ -230,7 +230,9 @@ impl Transport {
     /// Starts `sh -c SCRIPT` on the host.
     pub(crate) async fn start(&self, host: &str, script: &str) -> Result<Channel, StartError> {
         match self {
-            Transport::Local => Ok(Channel::local("/bin/sh".as_ref(), "sh".as_ref(), &["-c", script]).map_err(|e| cannot_start("/bin/sh", &e))?),
+            Transport::Local => {
+                Ok(Channel::local("/bin/sh".as_ref(), "sh".as_ref(), &["-c", script]).map_err(|e| cannot_start("/bin/sh", &e))?)
+            }
             Transport::Ssh(master) => master.start(host, &format!("sh -c {}", quote(script))).await,
             Transport::Bus(route) => route.start(host, script).await,
             Transport::Inside(words) => {

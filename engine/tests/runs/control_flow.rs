@@ -171,7 +171,8 @@ fn forced_handlers_run_once_at_the_end_of_the_section() {
         (format!("tasks: [{notify}, {flush}, {{MARK(task)}}]"), "first second"),
     ] {
         let handlers = "[{name: first, MARK(first), failed_when: inventory_hostname == 'a'}, {name: second, MARK(second)}]";
-        let project = project(&format!("- {{hosts: all, gather_facts: false, force_handlers: true, {sections}, handlers: {handlers}}}\n"), &[]);
+        let project =
+            project(&format!("- {{hosts: all, gather_facts: false, force_handlers: true, {sections}, handlers: {handlers}}}\n"), &[]);
         project.run(3, APPLY);
         assert_eq!(marks(&project)[0], expected, "{sections}");
     }

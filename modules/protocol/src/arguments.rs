@@ -293,7 +293,8 @@ impl<'a> Reading<'a> {
     fn refuse(&mut self, argument: &Argument, name: &str, value: &Value, why: &str, choices: &[&str]) {
         let hint = value.as_str().and_then(|s| nearest(s, choices.iter().copied())).map(|n| format!("did you mean `{n}`?"));
         let message = format!("argument `{name}` of `{}` {why}", self.module);
-        self.mistake = Some(ArgumentError { argument: Some(name.to_string()), message, hint, familiar: Some(invalid_value_message(argument, value)) });
+        self.mistake =
+            Some(ArgumentError { argument: Some(name.to_string()), message, hint, familiar: Some(invalid_value_message(argument, value)) });
     }
 }
 

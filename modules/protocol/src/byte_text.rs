@@ -16,7 +16,8 @@ fn may_have_strays(text: &str) -> bool {
 /// become private-use characters.
 pub fn lossless(bytes: &[u8]) -> String {
     let mut out = String::with_capacity(bytes.len());
-    let stray = |bytes: &[u8], out: &mut String| out.extend(bytes.iter().filter_map(|byte| char::from_u32(RAW_BYTE_BASE + u32::from(*byte))));
+    let stray =
+        |bytes: &[u8], out: &mut String| out.extend(bytes.iter().filter_map(|byte| char::from_u32(RAW_BYTE_BASE + u32::from(*byte))));
     for chunk in bytes.utf8_chunks() {
         match may_have_strays(chunk.valid()) {
             false => out.push_str(chunk.valid()),

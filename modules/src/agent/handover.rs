@@ -6,8 +6,8 @@
 //! and the run lock. In-memory state is passed on as a [`Handover`]. The controller only sees the
 //! download request, and may keep sending requests throughout.
 
-use super::{Event, log};
 use super::runner::Progress;
+use super::{Event, log};
 use host::Host;
 use host::files::sync_directories;
 use host::replacement::{self, HostMemory};

@@ -275,11 +275,13 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
             response.status = if outcome.skipped { Status::Skipped } else { Status::Done };
             response.returns = outcome.returns;
             if gaps.is_some() {
-                response.returns.iter_mut().filter(|(name, _)| CONTENT_RETURN_VALUES.contains(&name.as_str().unwrap_or_default())).for_each(
-                    |(name, value)| {
+                response
+                    .returns
+                    .iter_mut()
+                    .filter(|(name, _)| CONTENT_RETURN_VALUES.contains(&name.as_str().unwrap_or_default()))
+                    .for_each(|(name, value)| {
                         *value = Value::unknown(name.to_string());
-                    },
-                );
+                    });
             }
             response.warnings.extend(outcome.warnings);
         }

@@ -210,7 +210,14 @@ fn inspect_public_key(key: &str, host: &mut Host) -> Result<(i64, String, String
 }
 
 /// Generates the key pair and writes it to `path` and `beside`. Returns the public key; `None` in a plan.
-fn write_new_pair(args: &Args, size: i64, path: &Path, beside: &Path, desired: [Desired; 2], host: &mut Host) -> Result<Option<Public>, ModuleError> {
+fn write_new_pair(
+    args: &Args,
+    size: i64,
+    path: &Path,
+    beside: &Path,
+    desired: [Desired; 2],
+    host: &mut Host,
+) -> Result<Option<Public>, ModuleError> {
     let [of_private, of_public] = desired;
     let mut public = None;
     host.edit_made(path, of_private, false, "ssh-keygen", |host| {

@@ -289,7 +289,13 @@ fn directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Recursively sets the attributes of a directory's contents. `seen` guards against symlink loops.
-fn set_attributes_recursively(host: &mut Host, dir: &Path, desired: &Desired, follow: bool, seen: &mut BTreeSet<PathBuf>) -> Result<(), ModuleError> {
+fn set_attributes_recursively(
+    host: &mut Host,
+    dir: &Path,
+    desired: &Desired,
+    follow: bool,
+    seen: &mut BTreeSet<PathBuf>,
+) -> Result<(), ModuleError> {
     if !seen.insert(dir.to_path_buf()) {
         return Ok(());
     }

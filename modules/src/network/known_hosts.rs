@@ -160,8 +160,9 @@ fn converge_key(args: &Args, name: &str, line: &str, lines: &mut Lines) -> Resul
     let Some(entry) = HostKeyEntry::parse(line) else { return Ok(()) };
     // A host has one key of each type, but may have several certificate authorities and revoked
     // keys.
-    let same_place =
-        |there: &HostKeyEntry<'_>| (there.marker, there.kind) == (entry.marker, entry.kind) && (there.marker.is_none() || there.key == entry.key);
+    let same_place = |there: &HostKeyEntry<'_>| {
+        (there.marker, there.kind) == (entry.marker, entry.kind) && (there.marker.is_none() || there.key == entry.key)
+    };
     let same = |there: &HostKeyEntry<'_>| same_place(there) && there.key == entry.key;
     if args.state == State::Absent {
         return remove_host(lines, name, same);

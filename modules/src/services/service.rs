@@ -92,7 +92,9 @@ fn converge(given: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
             converge_with("systemd", &own, host, crate::services::systemd::converge)
         }
         Some(Init::Openrc) => converge_with("service", given, host, |args: &Args, host| converge_with_scripts(Init::Openrc, args, host)),
-        Some(Init::Sysvinit) => converge_with("service", given, host, |args: &Args, host| converge_with_scripts(Init::Sysvinit, args, host)),
+        Some(Init::Sysvinit) => {
+            converge_with("service", given, host, |args: &Args, host| converge_with_scripts(Init::Sysvinit, args, host))
+        }
     }
 }
 

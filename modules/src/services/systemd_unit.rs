@@ -87,10 +87,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         unit = units.observe(&name)?;
     }
     let run = match args.state {
-        State::Started if unit.running() && args.restart_on_change => match changed_since_start(args, &unit, written, file.clone(), scope, host)? {
-            Some(_) => Run::Restarted,
-            None => Run::Started,
-        },
+        State::Started if unit.running() && args.restart_on_change => {
+            match changed_since_start(args, &unit, written, file.clone(), scope, host)? {
+                Some(_) => Run::Restarted,
+                None => Run::Started,
+            }
+        }
         State::Started | State::Absent => Run::Started,
         State::Stopped => Run::Stopped,
         State::Restarted => Run::Restarted,
@@ -118,7 +120,14 @@ fn folder(args: &Args, host: &Host) -> PathBuf {
 
 /// Returns a path that changed since the unit started: its file, a drop-in, its program or a watched path. `None` means that no restart is
 /// needed.
-fn changed_since_start(args: &Args, unit: &Unit, written: bool, file: PathBuf, scope: Scope, host: &mut Host) -> Result<Option<PathBuf>, ModuleError> {
+fn changed_since_start(
+    args: &Args,
+    unit: &Unit,
+    written: bool,
+    file: PathBuf,
+    scope: Scope,
+    host: &mut Host,
+) -> Result<Option<PathBuf>, ModuleError> {
     if written {
         return Ok(Some(file));
     }

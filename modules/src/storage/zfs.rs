@@ -65,7 +65,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome);
     }
     let wanted: Properties = args.extra_zfs_properties.iter().map(|(key, value)| (key.to_string(), text(value))).collect();
-    let differs = |there: &Properties, key: &String, value: &String| there.get(key).map(|is| normalize_value(is)) != Some(normalize_value(value));
+    let differs =
+        |there: &Properties, key: &String, value: &String| there.get(key).map(|is| normalize_value(is)) != Some(normalize_value(value));
     let steps = match &there {
         None => vec![create(args, &wanted)],
         Some(there) => {

@@ -173,7 +173,9 @@ fn converge_parameter(host: &mut Host, name: &str, value: &str, record: bool, le
             return Err(failed);
         }
     }
-    host.set_parameter(name, &collapse_whitespace(&now.text()), value, record)?.map(|o| o.require(&format!("cannot set {name}"))).transpose()?;
+    host.set_parameter(name, &collapse_whitespace(&now.text()), value, record)?
+        .map(|o| o.require(&format!("cannot set {name}")))
+        .transpose()?;
     Ok(())
 }
 

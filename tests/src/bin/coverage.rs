@@ -40,7 +40,8 @@ fn main() -> ExitCode {
 
 fn run(cli: &Cli) -> Result<bool, Failure> {
     let native = native()?;
-    let usage = if cli.input.is_dir() { usage_from_directory(&cli.input)? } else { usage_from_table(&std::fs::read_to_string(&cli.input)?) };
+    let usage =
+        if cli.input.is_dir() { usage_from_directory(&cli.input)? } else { usage_from_table(&std::fs::read_to_string(&cli.input)?) };
     if usage.total == 0.0 {
         return Err(format!("{} names no tasks", cli.input.display()).into());
     }

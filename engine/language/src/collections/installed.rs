@@ -35,7 +35,8 @@ pub(crate) fn folder_in_collection(collection: &str, near: &[PathBuf], beneath: 
         let near = absolute(near);
         let above: Vec<&Path> = near.ancestors().take(MAX_ANCESTORS).filter(|folder| seen.insert(folder.to_path_buf())).collect();
         let source = above.iter().find(|folder| is_checkout(collection, folder)).map(|folder| folder.to_path_buf());
-        let roots = above.iter().map(|folder| folder.join("collections")).chain(enclosing_root(&near)).chain(usual.take().into_iter().flatten());
+        let roots =
+            above.iter().map(|folder| folder.join("collections")).chain(enclosing_root(&near)).chain(usual.take().into_iter().flatten());
         let folders = source.into_iter().chain(roots.map(|root| root.join(&below)));
         folders.map(|folder| if beneath.as_os_str().is_empty() { folder } else { folder.join(beneath) }).find(|folder| folder.is_dir())
     })
@@ -82,7 +83,12 @@ pub fn configure(folders: Vec<PathBuf>) {
 /// contains `near`, then the default roots.
 fn collection_roots(near: &Path) -> Vec<PathBuf> {
     let near = absolute(near);
-    near.ancestors().take(MAX_ANCESTORS).map(|above| above.join("collections")).chain(enclosing_root(&near)).chain(default_roots()).collect()
+    near.ancestors()
+        .take(MAX_ANCESTORS)
+        .map(|above| above.join("collections"))
+        .chain(enclosing_root(&near))
+        .chain(default_roots())
+        .collect()
 }
 
 /// For a file in an installed collection, returns the parent of its `ansible_collections`

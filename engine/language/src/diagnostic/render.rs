@@ -151,7 +151,11 @@ impl SnippetLine {
         let kept: String = self.text.chars().skip(skipped).take(MAX_LINE_COLUMNS).collect();
         let tail = if skipped + MAX_LINE_COLUMNS < columns { " …" } else { "" };
         let start = self.start - skipped + lead.chars().count();
-        SnippetLine { text: format!("{lead}{kept}{tail}"), start, width: self.width.min(MAX_LINE_COLUMNS.saturating_sub(self.start - skipped)).max(1) }
+        SnippetLine {
+            text: format!("{lead}{kept}{tail}"),
+            start,
+            width: self.width.min(MAX_LINE_COLUMNS.saturating_sub(self.start - skipped)).max(1),
+        }
     }
 }
 

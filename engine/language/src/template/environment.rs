@@ -97,7 +97,9 @@ impl Environments {
     /// `MAX_CACHED_TEMPLATES` templates, or if plugins were added.
     fn for_syntax(&self, syntax: &Syntax) -> Result<Arc<Loaded>, Error> {
         let fits = |(of, loaded): &&(Syntax, Arc<Loaded>)| {
-            loaded.templates.load(Ordering::Relaxed) < MAX_CACHED_TEMPLATES && loaded.plugins == crate::plugins::generation() && of == syntax
+            loaded.templates.load(Ordering::Relaxed) < MAX_CACHED_TEMPLATES
+                && loaded.plugins == crate::plugins::generation()
+                && of == syntax
         };
         if let Some((_, loaded)) = locks::read(&self.by_syntax).iter().find(fits) {
             return Ok(loaded.clone());

@@ -78,7 +78,10 @@ impl Redaction {
 
     /// Replaces each secret in a string with `REDACTED`, except those shorter than `MIN_SECRET_BYTES`.
     pub fn text(&self, text: &str) -> String {
-        self.texts.iter().filter(|t| t.len() >= MIN_SECRET_BYTES).fold(text.to_owned(), |text, secret| text.replace(secret.as_str(), REDACTED))
+        self.texts
+            .iter()
+            .filter(|t| t.len() >= MIN_SECRET_BYTES)
+            .fold(text.to_owned(), |text, secret| text.replace(secret.as_str(), REDACTED))
     }
 
     /// Redacts secrets in all messages of a diagnostic.

@@ -44,7 +44,9 @@ pub(crate) fn environment(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<(V
             continue;
         }
         let value = match ctx.keyword(node, "environment", scope) {
-            Err(error) if error.kind == Kind::Unknown && !may_change(ctx, scope)? => render_with_placeholders(ctx, scope, node).ok_or(error)?,
+            Err(error) if error.kind == Kind::Unknown && !may_change(ctx, scope)? => {
+                render_with_placeholders(ctx, scope, node).ok_or(error)?
+            }
             value => value?,
         };
         let value = super::arguments::before_2_19::convert_string(ctx, "environment", &value, node.place()).unwrap_or(value);

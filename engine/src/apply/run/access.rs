@@ -314,7 +314,9 @@ impl Run {
         let mut ports = Vec::new();
         for (connection, user) in ways {
             let Some(ssh) = connection.kind.ssh() else { continue };
-            let Ok(Ok(output)) = tokio::time::timeout(TRY, self.remotes.raw(connection, user.as_ref(), LIST_SSH_PORTS)).await else { continue };
+            let Ok(Ok(output)) = tokio::time::timeout(TRY, self.remotes.raw(connection, user.as_ref(), LIST_SSH_PORTS)).await else {
+                continue;
+            };
             let text = output.text();
             ports.extend(text.lines().filter_map(|line| line.trim().parse::<u16>().ok()).filter(|port| *port != ssh.port.unwrap_or(22)));
         }

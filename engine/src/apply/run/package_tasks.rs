@@ -43,7 +43,8 @@ pub(crate) struct PackageTasks {
 /// Returns true if a task installs system packages that can be resolved together with those of
 /// other tasks.
 pub(crate) fn is_resolved_ahead(module: &str, context: &Context) -> bool {
-    matches!(module, "apt" | "dnf" | "dnf5" | "package" | "yum") && EXCLUDING_KEYWORDS.iter().all(|keyword| context.nearest(keyword).is_none())
+    matches!(module, "apt" | "dnf" | "dnf5" | "package" | "yum")
+        && EXCLUDING_KEYWORDS.iter().all(|keyword| context.nearest(keyword).is_none())
 }
 
 impl Group {
@@ -113,8 +114,11 @@ impl Guess<'_> {
             Some(name) => self.templates.lookup(name, &looped.items, &task.action.module, &scope.shared()).ok().filter(is_open)?,
         };
         let variable = task.loop_control.as_ref().and_then(|control| control.get("loop_var")?.as_str()).unwrap_or("item");
-        let scopes =
-            items.as_list()?.iter().take(MAX_PACKAGES).map(|item| scope.with_locals(Map::from_iter([(Value::str(variable), item.clone())])));
+        let scopes = items
+            .as_list()?
+            .iter()
+            .take(MAX_PACKAGES)
+            .map(|item| scope.with_locals(Map::from_iter([(Value::str(variable), item.clone())])));
         Some(scopes.filter_map(|scope| self.of_item(task, &scope)).flatten().collect())
     }
 

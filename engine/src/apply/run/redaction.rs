@@ -189,7 +189,8 @@ impl Redactor {
     /// secret.
     fn is_in_base64(&self, text: &str) -> bool {
         // Shorter words are often valid Base64 by chance.
-        text.len() >= MIN_SECRET_BYTES && STANDARD.decode(text.trim_end()).is_ok_and(|bytes| self.secrets.repeats(&String::from_utf8_lossy(&bytes)))
+        text.len() >= MIN_SECRET_BYTES
+            && STANDARD.decode(text.trim_end()).is_ok_and(|bytes| self.secrets.repeats(&String::from_utf8_lossy(&bytes)))
     }
 
     /// Returns the value with every string that contains a secret marked as secret, at any depth.

@@ -277,7 +277,8 @@ fn notices(config: &Config) -> Option<Notices> {
         }
     };
     let way = of("smtp").map_or(Way::Sendmail, |server| {
-        let (name, port) = server.rsplit_once(':').and_then(|(name, port)| Some((name, port.parse().ok()?))).unwrap_or((&server, DEFAULT_SMTP_PORT));
+        let (name, port) =
+            server.rsplit_once(':').and_then(|(name, port)| Some((name, port.parse().ok()?))).unwrap_or((&server, DEFAULT_SMTP_PORT));
         let password = of("smtp_password_file").and_then(|path| std::fs::read_to_string(config.path(&path)).ok()).unwrap_or_default();
         let login = of("smtp_user").map(|user| Login { user, password: password.trim_end_matches(['\r', '\n']).to_owned() });
         Way::Server(name.to_owned(), port, login)

@@ -93,8 +93,8 @@ fn job(entry: &Node) -> Result<Job> {
         Work::Plans(folder) => format!("plans in {}", folder.display()),
         Work::TakeOver => "runs of others".to_owned(),
     });
-    let every =
-        parse_duration(&every.raw().to_string()).ok_or_else(|| refuse(every, "`every` is a time such as `90s`, `30m`, `12h` or `1d`".into()))?;
+    let every = parse_duration(&every.raw().to_string())
+        .ok_or_else(|| refuse(every, "`every` is a time such as `90s`, `30m`, `12h` or `1d`".into()))?;
     Ok(Job { name, every, work })
 }
 

@@ -23,7 +23,8 @@ pub(super) fn no_playbook(path: &Path) -> Diagnostic {
     let shown = path.display();
     if path.is_dir() {
         let inside = ["site.yaml", "site.yml"].map(|name| path.join(name)).into_iter().find(|p| p.is_file());
-        let error = Diagnostic::input(format!("playbook `{shown}` is a folder")).said(format!("the playbook: {shown} does not appear to be a file"));
+        let error = Diagnostic::input(format!("playbook `{shown}` is a folder"))
+            .said(format!("the playbook: {shown} does not appear to be a file"));
         return match inside {
             Some(inside) => error.hint(format!("did you mean `{}`?", inside.display())),
             None => error.hint("give the path of a YAML file with plays"),

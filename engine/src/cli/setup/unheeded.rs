@@ -33,7 +33,10 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
         suits: &["jinja2.ext.do", "jinja2.ext.loopcontrols", "jinja2.ext.i18n"],
         ..of("defaults", "jinja2_extensions", "ANSIBLE_JINJA2_EXTENSIONS", "templates know `do`, `break` and `continue`, and no others")
     },
-    UnsupportedSetting { suits: &["null", "none"], ..of("defaults", "null_representation", "ANSIBLE_NULL_REPRESENTATION", "null stays null") },
+    UnsupportedSetting {
+        suits: &["null", "none"],
+        ..of("defaults", "null_representation", "ANSIBLE_NULL_REPRESENTATION", "null stays null")
+    },
     UnsupportedSetting {
         suits: &["top"],
         ..of("defaults", "playbook_vars_root", "ANSIBLE_PLAYBOOK_VARS_ROOT", "variables are read beside the playbook that is run")

@@ -188,7 +188,8 @@ impl Reader<'_> {
         let (digits, rest) = body.split_at(end);
         // As in Ansible, values with no YAML equivalent stay strings: `...` and complex numbers.
         let written = &self.rest[..self.rest.len() - rest.len()];
-        let complex = digits.strip_suffix(['j', 'J']).is_some_and(|d| parse_integer(d, negative).is_some() || parse_float(d, negative).is_some());
+        let complex =
+            digits.strip_suffix(['j', 'J']).is_some_and(|d| parse_integer(d, negative).is_some() || parse_float(d, negative).is_some());
         self.rest = rest;
         if complex || digits == "..." {
             return Some(self.node(Data::Str(written.into())));

@@ -117,13 +117,7 @@ pub(crate) const ACTIONS: &[Action] = &[
         needed: &[&["that"]],
         traits: &[ChangesNoHost, OnlyLooks, DeclaresNothing, Repeatable, ObservesOwnHostOnly],
     },
-    Action {
-        name: "async_status",
-        doc: "Returns the status of a background task.",
-        arguments: &[],
-        needed: &[],
-        traits: &[HasModule],
-    },
+    Action { name: "async_status", doc: "Returns the status of a background task.", arguments: &[], needed: &[], traits: &[HasModule] },
     Action {
         name: "debug",
         doc: "Prints a message or the value of a variable.",

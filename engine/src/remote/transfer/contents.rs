@@ -61,7 +61,9 @@ impl Contents {
             let mut naming = Naming::default();
             // Most files are small, and allocating a large buffer would take longer than reading
             // them.
-            let room = |file: &File| file.metadata().map_or(HASH_BUFFER_BYTES, |found| (found.len() as usize + 1).clamp(1 << 10, HASH_BUFFER_BYTES));
+            let room = |file: &File| {
+                file.metadata().map_or(HASH_BUFFER_BYTES, |found| (found.len() as usize + 1).clamp(1 << 10, HASH_BUFFER_BYTES))
+            };
             let named = File::open(path).and_then(|file| io::copy(&mut io::BufReader::with_capacity(room(&file), file), &mut naming));
             named.map_err(|e| crate::source::unreadable(path, &e))?;
             Ok(naming.name())

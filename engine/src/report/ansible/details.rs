@@ -175,7 +175,10 @@ mod tests {
     fn some_actions_tell_all() {
         let holds = result(Status::Ok, Value::map([("msg", Value::str("it holds")), ("changed", false.into())]));
         let plain = Style::default();
-        assert_eq!(render_details(&plain, "ansible.builtin.assert", &holds), " => {\n    \"changed\": false,\n    \"msg\": \"it holds\"\n}");
+        assert_eq!(
+            render_details(&plain, "ansible.builtin.assert", &holds),
+            " => {\n    \"changed\": false,\n    \"msg\": \"it holds\"\n}"
+        );
         assert_eq!(render_details(&plain, "assert", &TaskResult { quiet: true, ..holds.clone() }), "");
         assert_eq!(render_details(&plain, "command", &holds), "");
         assert_eq!(render_details(&plain, "debug", &holds), " => {\n    \"msg\": \"it holds\"\n}");
@@ -187,7 +190,10 @@ mod tests {
     fn results_in_yaml() {
         let ran = result(Status::Failed, Value::map([("stdout", "a\nb".into()), ("stdout_lines", Value::list([])), ("rc", 1.into())]));
         let yaml = Style { yaml: true, ..Style::default() };
-        assert_eq!(render_details(&yaml, "command", &ran), " => \n    rc: 1\n    stdout: |-\n        a\n        b\n    stdout_lines: <omitted>");
+        assert_eq!(
+            render_details(&yaml, "command", &ran),
+            " => \n    rc: 1\n    stdout: |-\n        a\n        b\n    stdout_lines: <omitted>"
+        );
         let exact = Style { pretty: Some(false), ..yaml };
         assert_eq!(render_details(&exact, "command", &ran), " => \n    rc: 1\n    stdout: 'a\n\n        b'\n    stdout_lines: []");
     }

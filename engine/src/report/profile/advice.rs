@@ -144,7 +144,8 @@ mod tests {
         assert!(advice_for(mostly_skipped.collect()).is_empty());
         assert!(advice_for(vec![span("a", "apt", 20, 0, 9000)]).is_empty());
         assert!(
-            advice_for(vec![span("a", "command", 0, 0, 9000), span("a", "template", 40, 0, 9000), span("a", "setup", 0, 0, 9000)]).is_empty()
+            advice_for(vec![span("a", "command", 0, 0, 9000), span("a", "template", 40, 0, 9000), span("a", "setup", 0, 0, 9000)])
+                .is_empty()
         );
     }
 }

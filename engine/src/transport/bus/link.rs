@@ -5,9 +5,9 @@ use super::messages::{FromWorker, Hello, PROTOCOL, Stream, ToWorker, Trouble, We
 use super::pieces::Sent;
 use super::streams::{Input, ROOM};
 use super::tunnel::Tunnel;
+use crate::error::{Diagnostic, Kind, Result};
 use crate::transport::StartError;
 use crate::transport::ssh::NO_CHANNEL;
-use crate::error::{Diagnostic, Kind, Result};
 use crate::transport::{Channel, Connection, lost};
 use async_nats::Client;
 use futures::StreamExt;
@@ -147,9 +147,11 @@ impl Link {
             Ok(Ok(None)) => Ok(()),
             Ok(Ok(Some(trouble))) => Err(Box::new(trouble.told_by(&self.worker))),
             Ok(Err(_)) => Err(gone()),
-            Err(_) => {
-                Err(Box::new(lost(host).note(format!("worker `{}` has not connected to it in {} s", self.worker, REQUEST_TIMEOUT.as_secs()))))
-            }
+            Err(_) => Err(Box::new(lost(host).note(format!(
+                "worker `{}` has not connected to it in {} s",
+                self.worker,
+                REQUEST_TIMEOUT.as_secs()
+            )))),
         }
     }
 

@@ -72,8 +72,15 @@ pub async fn serve(options: WorkerOptions, ready: impl FnOnce()) -> Result<()> {
     let mut asked = client.subscribe(WORKERS).await.map_err(system)?;
     let mut greeted = client.subscribe(format!("engine.worker.{}", subject_part(&options.name))).await.map_err(system)?;
     let program = std::env::current_exe().unwrap_or_default();
-    let worker =
-        Arc::new(Worker { name: options.name, reach: options.reach, key, folder, client, program, connecting: Semaphore::new(MAX_CONCURRENT_CONNECTS) });
+    let worker = Arc::new(Worker {
+        name: options.name,
+        reach: options.reach,
+        key,
+        folder,
+        client,
+        program,
+        connecting: Semaphore::new(MAX_CONCURRENT_CONNECTS),
+    });
     // Flush, so that the broker has registered the subscriptions.
     let _ = worker.client.flush().await;
     ready();

@@ -91,14 +91,20 @@ mod tests {
         let group = |gid, non_unique| DesiredGroup { gid: Some(gid), non_unique, ..DesiredGroup::default() };
         assert_eq!(error_message(accounts.converge_user("engine-a", &user(0, false))), "UID '0' already exists with user 'root'");
         assert_eq!(error_message(accounts.converge_group("engine-a", &group(0, false))), "GID '0' already exists with group 'root'");
-        assert_eq!(error_message(accounts.remove_group("root", &group(0, false))), "cannot remove the group root: it is the primary group of root");
+        assert_eq!(
+            error_message(accounts.remove_group("root", &group(0, false))),
+            "cannot remove the group root: it is the primary group of root"
+        );
         for name in ["a b", "a:b", "-a", "a,b", "a/b"] {
             assert_eq!(error_message(accounts.converge_user(name, &user(64_999, false))), format!("`{name}` cannot be the name of a user"));
         }
         assert_eq!(error_message(accounts.converge_user("engine-a", &user(0, true))), "");
         // An ID is taken if the plan creates its account, and free if the plan removes the account.
         assert_eq!(error_message(accounts.converge_group("engine-b", &group(64_998, false))), "");
-        assert_eq!(error_message(accounts.converge_group("engine-c", &group(64_998, false))), "GID '64998' already exists with group 'engine-b'");
+        assert_eq!(
+            error_message(accounts.converge_group("engine-c", &group(64_998, false))),
+            "GID '64998' already exists with group 'engine-b'"
+        );
         accounts.host.overlay().set_state(GROUP, "engine-b", Value::Null);
         assert_eq!(error_message(accounts.converge_group("engine-c", &group(64_998, false))), "");
     }

@@ -148,7 +148,10 @@ mod tests {
 
     #[test]
     fn sizes() {
-        assert_eq!((format_size(1 << 30).as_str(), format_size(1536).as_str(), format_size(3).as_str()), ("1.00 GB", "1.50 KB", "3.00 Bytes"));
+        assert_eq!(
+            (format_size(1 << 30).as_str(), format_size(1536).as_str(), format_size(3).as_str()),
+            ("1.00 GB", "1.50 KB", "3.00 Bytes")
+        );
     }
 
     #[test]

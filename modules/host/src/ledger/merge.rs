@@ -181,7 +181,13 @@ fn is_edit(claim: &Claim) -> bool {
 }
 
 /// Updates a resource's entry. Only the run's first finding shows whether the resource existed before.
-fn update_entry(resources: &mut IndexMap<ResourceId, Entry>, declaration: &Declaration, finding: &Finding, is_first: bool, is_migrated: bool) {
+fn update_entry(
+    resources: &mut IndexMap<ResourceId, Entry>,
+    declaration: &Declaration,
+    finding: &Finding,
+    is_first: bool,
+    is_migrated: bool,
+) {
     let id = &finding.claim.id;
     let replaced = finding.replaces.as_ref().map(|old| resources.get(old).map_or(Origin::Replaced, |old| old.origin));
     let origin = match replaced {

@@ -23,7 +23,8 @@ const TOP_LEVEL_DIRECTORIES: &[&str] =
 
 /// Locations in which any package may create anything. Programs and libraries are not named after
 /// their packages, and the other locations belong to the kernel.
-const ANY_PACKAGE_DIRECTORIES: &[&str] = &["/bin", "/boot", "/dev", "/etc/alternatives", "/lib", "/lib32", "/lib64", "/proc", "/sbin", "/sys", "/usr"];
+const ANY_PACKAGE_DIRECTORIES: &[&str] =
+    &["/bin", "/boot", "/dev", "/etc/alternatives", "/lib", "/lib32", "/lib64", "/proc", "/sbin", "/sys", "/usr"];
 
 /// Directories shared by many packages. Only the rest of a path indicates which package a file
 /// belongs to.

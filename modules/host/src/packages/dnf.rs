@@ -44,7 +44,8 @@ pub(super) struct Row {
 
 /// Options that dnf 5 accepts only after the subcommand (dnf5-changes-from-dnf4(7)). Other versions
 /// accept them there too.
-const SUBCOMMAND_OPTIONS: [&str; 7] = ["--allowerasing", "--best", "--nobest", "--downloadonly", "--downloaddir=", "--bugfix", "--security"];
+const SUBCOMMAND_OPTIONS: [&str; 7] =
+    ["--allowerasing", "--best", "--nobest", "--downloadonly", "--downloaddir=", "--bugfix", "--security"];
 
 /// The architectures whose packages can be installed alongside a 64-bit host's packages of the same
 /// name.

@@ -80,9 +80,11 @@ pub(super) fn of_dpkg(output: &Output) -> Vec<String> {
 }
 
 /// Markers of a failed package script in the output of rpm, apk and pacman.
-const SCRIPT_FAILURE_MARKERS: [&str; 4] = ["scriptlet failed", "script exited with error", "command failed to execute correctly", "failed to execute"];
+const SCRIPT_FAILURE_MARKERS: [&str; 4] =
+    ["scriptlet failed", "script exited with error", "command failed to execute correctly", "failed to execute"];
 /// Prefixes of the lines that precede a script's output.
-const SCRIPT_START_PREFIXES: [&str; 8] = ["Running scriptlet", "Executing ", "installing ", "upgrading ", "removing ", "Installing", "Upgrading", "("];
+const SCRIPT_START_PREFIXES: [&str; 8] =
+    ["Running scriptlet", "Executing ", "installing ", "upgrading ", "removing ", "Installing", "Upgrading", "("];
 
 /// Extracts the output of failed package scripts from the output of a manager other than apt. Returns `None` if no script failed.
 pub(super) fn of_scripts(output: &Output) -> Option<String> {

@@ -20,7 +20,8 @@ pub(super) const STAMP: &str = "/var/lib/apt/periodic/update-success-stamp";
 /// The timeout for fetching lists in a plan, in seconds.
 const FETCH_TIMEOUT_SECS: u64 = 60;
 /// Disables the host's update hooks, which must not run for a plan's private lists.
-const CLEAR_UPDATE_HOOKS: &str = "#clear APT::Update::Pre-Invoke;\n#clear APT::Update::Post-Invoke;\n#clear APT::Update::Post-Invoke-Success;\n";
+const CLEAR_UPDATE_HOOKS: &str =
+    "#clear APT::Update::Pre-Invoke;\n#clear APT::Update::Post-Invoke;\n#clear APT::Update::Post-Invoke-Success;\n";
 
 impl Packages<'_> {
     /// Returns the Unix time at which the package lists were last fetched; 0 if never.
@@ -59,7 +60,8 @@ impl Packages<'_> {
                 return Ok(false);
             }
             let conf = folder.join("conf").display().to_string();
-            let words = ["timeout".into(), FETCH_TIMEOUT_SECS.to_string(), "apt-get".into(), "-q".into(), "update".into(), "-c".into(), conf];
+            let words =
+                ["timeout".into(), FETCH_TIMEOUT_SECS.to_string(), "apt-get".into(), "-q".into(), "update".into(), "-c".into(), conf];
             // A plan does not wait long for a mirror.
             let patience = ["Acquire::Retries=0", "Acquire::http::Timeout=5", "Acquire::https::Timeout=5"];
             let patience = patience.into_iter().flat_map(|option| ["-o".to_string(), option.to_string()]);

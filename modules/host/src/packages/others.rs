@@ -398,7 +398,8 @@ More about it.</solvable></to-install>
 <to-remove><solvable type="package" name="libold" edition="0-9" arch="x86_64"/></to-remove>
 </install-summary>
 </stream>"#;
-        let steps = parse_zypper_summary(said).into_iter().map(|step| (step.name, step.before.unwrap_or_default(), step.after.unwrap_or_default()));
+        let steps =
+            parse_zypper_summary(said).into_iter().map(|step| (step.name, step.before.unwrap_or_default(), step.after.unwrap_or_default()));
         let wanted = [("curl", "8.0-1", "8.2-1"), ("libnew", "", "1-1"), ("libold", "0-9", "")];
         assert_eq!(steps.collect::<Vec<_>>(), wanted.map(|(a, b, c)| (a.to_string(), b.to_string(), c.to_string())));
     }

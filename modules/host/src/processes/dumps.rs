@@ -24,7 +24,8 @@ impl Host {
             None => head_and_tail(file).map_err(|e| ModuleError::failed(format!("cannot read {}: {e}", file.display())))?,
             Some(unpack) => {
                 let place = file.display().to_string();
-                let first = self.query(&Command::new(["sh", "-c", &format!("{unpack} -- \"$0\" | head -c {SAMPLE_BYTES}"), &place]))?.text();
+                let first =
+                    self.query(&Command::new(["sh", "-c", &format!("{unpack} -- \"$0\" | head -c {SAMPLE_BYTES}"), &place]))?.text();
                 // A pipeline's status is that of its last command, so capture the decompressor's
                 // separately.
                 let whole = format!(

@@ -152,7 +152,8 @@ pub(crate) fn now() -> u64 {
 /// Kills a lock holder that has had no heartbeat for `HEARTBEAT_TIMEOUT_SECS` seconds, and returns true if it did. A
 /// holder with a running child is spared, because its controller may only be suspended.
 fn kill_if_stale(held: &Held, processes: Processes<'_>) -> bool {
-    let deaf = to_pid(held.process).filter(|_| held.process != std::process::id() && now().saturating_sub(held.heard) > HEARTBEAT_TIMEOUT_SECS);
+    let deaf =
+        to_pid(held.process).filter(|_| held.process != std::process::id() && now().saturating_sub(held.heard) > HEARTBEAT_TIMEOUT_SECS);
     let deaf = deaf.filter(|_| processes.tell() && !processes.works(held.process));
     deaf.is_some_and(|id| rustix::process::kill_process(id, rustix::process::Signal::KILL).is_ok())
 }

@@ -16,7 +16,8 @@ use std::path::{Path, PathBuf};
 /// The overlay's kind for the signatures that a plan expects on devices.
 const KIND: &str = "device";
 /// libblkid's names for partition table signatures.
-const PARTITION_TABLE_SIGNATURES: [&str; 12] = ["dos", "gpt", "PMBR", "mac", "sun", "sgi", "bsd", "solaris_x86", "unixware", "ultrix", "atari", "aix"];
+const PARTITION_TABLE_SIGNATURES: [&str; 12] =
+    ["dos", "gpt", "PMBR", "mac", "sun", "sgi", "bsd", "solaris_x86", "unixware", "ultrix", "atari", "aix"];
 /// The device tags in fstab(5), each with the directory of its udev links.
 const TAGS: [(&str, &str); 4] =
     [("UUID=", "by-uuid"), ("LABEL=", "by-label"), ("PARTUUID=", "by-partuuid"), ("PARTLABEL=", "by-partlabel")];

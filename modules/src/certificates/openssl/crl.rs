@@ -239,7 +239,13 @@ impl List {
 
 /// Builds the unsigned CRL that the task asks for. `old` is the existing CRL as DER, whose entries are kept with `crl_mode: update`;
 /// `public` is the signing key's public key.
-fn build_unsigned(args: &Args, issuer: &[(String, String)], old: Option<&[u8]>, public: &[u8], host: &mut Host) -> Result<List, ModuleError> {
+fn build_unsigned(
+    args: &Args,
+    issuer: &[(String, String)],
+    old: Option<&[u8]>,
+    public: &[u8],
+    host: &mut Host,
+) -> Result<List, ModuleError> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
     let old: Vec<Entry> = old.map(entries).unwrap_or_default().into_iter().map(|(said, der)| Entry { said, der }).collect();
     let mut listed = if args.crl_mode == CrlMode::Update { old.clone() } else { Vec::new() };

@@ -228,8 +228,11 @@ fn normalize(args: &Args, said: Description) -> Vec<(&'static str, Value)> {
             "signature_valid" | "subject" => return None,
             "subject_ordered" if args.subject_ordered.is_some() => value,
             "extensions_by_oid" => {
-                let others =
-                    value.as_map().into_iter().flatten().filter(|(oid, _)| !oid.as_str().is_some_and(|oid| PARSED_EXTENSIONS.contains(&oid)));
+                let others = value
+                    .as_map()
+                    .into_iter()
+                    .flatten()
+                    .filter(|(oid, _)| !oid.as_str().is_some_and(|oid| PARSED_EXTENSIONS.contains(&oid)));
                 let others: BTreeMap<String, Value> = others.map(|(oid, value)| (oid.to_string(), value.clone())).collect();
                 Value::map(others)
             }

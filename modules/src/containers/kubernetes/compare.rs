@@ -102,9 +102,9 @@ fn collect_differences<'a>(path: &str, before: &'a Json, after: &'a Json, out: &
     match (before, after) {
         (Json::Object(old), Json::Object(new)) => {
             let names = old.keys().chain(new.keys().filter(|name| !old.contains_key(*name)));
-            for name in
-                names.filter(|name| !(path.is_empty() && *name == "status" || path == "metadata" && SERVER_MANAGED_FIELDS.contains(&name.as_str())))
-            {
+            for name in names.filter(|name| {
+                !(path.is_empty() && *name == "status" || path == "metadata" && SERVER_MANAGED_FIELDS.contains(&name.as_str()))
+            }) {
                 let part = |of: &'a serde_json::Map<String, Json>| of.get(name).unwrap_or(&Json::Null);
                 collect_differences(&beneath(name), part(old), part(new), out);
             }

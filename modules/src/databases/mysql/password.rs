@@ -148,7 +148,10 @@ fn mysql_auth(args: &Args, password: &str, now: &[AuthMethod], client: &Client, 
                 .into());
         }
         let hash = native(args, password);
-        return Ok(DesiredAuth { clause: format!(" IDENTIFIED WITH {NATIVE} AS {}", literal(&hash)), ways: vec![(NATIVE.into(), Some(hash))] });
+        return Ok(DesiredAuth {
+            clause: format!(" IDENTIFIED WITH {NATIVE} AS {}", literal(&hash)),
+            ways: vec![(NATIVE.into(), Some(hash))],
+        });
     }
     let clause = format!(" IDENTIFIED WITH {SHA2} BY {}", literal(password));
     Ok(DesiredAuth { clause, ways: vec![(SHA2.into(), Some(caching_sha2::kept(password)))] })

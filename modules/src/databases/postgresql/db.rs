@@ -311,8 +311,11 @@ fn dump_or_restore(args: &Args, client: &Client, host: &mut Host, sql: &mut Vec<
     }
     if !output.success() && !dump {
         let (said, code) = (output.errors(), output.code);
-        let message =
-            format!("restoration of the database {} failed: {}", args.name, summarize_errors(&said).unwrap_or_else(|| said.trim().to_string()));
+        let message = format!(
+            "restoration of the database {} failed: {}",
+            args.name,
+            summarize_errors(&said).unwrap_or_else(|| said.trim().to_string())
+        );
         return Err(Failure::new(message).with("rc", code).with("stdout", output.text()).with("stderr", said).into());
     }
     let output = output.require(&format!("{} of the database {} failed", args.state.word(), args.name))?;

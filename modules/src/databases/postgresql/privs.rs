@@ -413,7 +413,13 @@ impl Job<'_> {
 
     /// Runs `ALTER DEFAULT PRIVILEGES` for the role `target` and one type of object if needed, and returns the statements. `of` is the
     /// type's `defaclobjtype` letter and its keyword, e.g. `TABLES`.
-    fn converge_default_privileges(&self, target: &str, of: (char, &str), privileges: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    fn converge_default_privileges(
+        &self,
+        target: &str,
+        of: (char, &str),
+        privileges: &[String],
+        host: &mut Host,
+    ) -> Result<Vec<String>, ModuleError> {
         let (letter, plural) = of;
         let schema = self.schema().filter(|_| letter != 'n');
         let place = schema.map_or("d.defaclnamespace = 0".to_string(), |s| format!("n.nspname = {}", literal(s)));

@@ -194,7 +194,9 @@ fn is_tag(line: &str) -> bool {
     let mut words = line.split(' ');
     let first = words.next().unwrap_or_default();
     let upper = first.len() > 1 && first.chars().all(|c| c.is_ascii_uppercase());
-    upper && words.all(|w| w.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit()) && !w.is_empty()) && COMMAND_TAGS.contains(&first)
+    upper
+        && words.all(|w| w.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit()) && !w.is_empty())
+        && COMMAND_TAGS.contains(&first)
 }
 
 /// The first words of command tags.
@@ -378,7 +380,8 @@ fn only_asks(query: &str) -> bool {
     let (upper, words) = (query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(), spaced_words(query));
     let word = upper.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
     let one = !query.trim().trim_end_matches(';').contains(';');
-    one && matches!(word, "SELECT" | "SHOW" | "VALUES" | "TABLE") && !SIDE_EFFECT_KEYWORDS.iter().any(|act| upper.contains(act) || words.contains(act))
+    one && matches!(word, "SELECT" | "SHOW" | "VALUES" | "TABLE")
+        && !SIDE_EFFECT_KEYWORDS.iter().any(|act| upper.contains(act) || words.contains(act))
 }
 
 /// Rejects a backslash outside quotes, which `psql` would treat as a meta-command.

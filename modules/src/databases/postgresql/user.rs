@@ -410,7 +410,9 @@ mod tests {
         assert!(password_matches("app", "secret", scram) && !password_matches("app", "Secret", scram));
         assert!(password_matches("app", scram, scram));
         assert_eq!(md5_of("app", "secret"), "md56a422f785c9e20873908ce25d1736ae2");
-        assert!(password_matches("app", "secret", &md5_of("app", "secret")) && !password_matches("other", "secret", &md5_of("app", "secret")));
+        assert!(
+            password_matches("app", "secret", &md5_of("app", "secret")) && !password_matches("other", "secret", &md5_of("app", "secret"))
+        );
         assert!(password_matches("app", "", "") && !password_matches("app", "x", ""));
     }
 }

@@ -187,7 +187,9 @@ fn pip(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
         }
     }
     let module = ["python3", "-m", "pip"].map(String::from).to_vec();
-    if host.has_program("python3") && host.query_once(&Command::new(without_cwd_on_path([&module[..], &["--version".into()]].concat())))?.success() {
+    if host.has_program("python3")
+        && host.query_once(&Command::new(without_cwd_on_path([&module[..], &["--version".into()]].concat())))?.success()
+    {
         return Ok(module);
     }
     Err(match host.may_still_come(HostObject::Program("pip3")) {

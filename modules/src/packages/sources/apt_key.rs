@@ -99,7 +99,8 @@ fn rings(args: &Args, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
         return Ok(vec![ring.clone()]);
     }
     // Keys can still be removed from a keyring that apt no longer trusts.
-    let mut rings: Vec<PathBuf> = (args.state == State::Absent || trusts_legacy_keyring(host)).then(|| LEGACY_KEYRING.into()).into_iter().collect();
+    let mut rings: Vec<PathBuf> =
+        (args.state == State::Absent || trusts_legacy_keyring(host)).then(|| LEGACY_KEYRING.into()).into_iter().collect();
     let names = host.files().list(Path::new(KEYRING_DIR))?.unwrap_or_default();
     rings.extend(names.into_iter().filter(|n| n.ends_with(".gpg") || n.ends_with(".asc")).map(|n| Path::new(KEYRING_DIR).join(n)));
     Ok(rings)

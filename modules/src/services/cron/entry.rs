@@ -104,7 +104,10 @@ fn first_invalid_line(text: &str) -> Option<(usize, &str)> {
 /// accept longer lines.
 pub(super) fn require_short(text: &str, host: &Host) -> Result<(), ModuleError> {
     match text.len() > MAX_LINE_BYTES && !host.has_program("crond") {
-        true => Err(lines::refused(text, &format!("is too long: cron reads {MAX_LINE_BYTES} characters, and would pass over the whole crontab"))),
+        true => Err(lines::refused(
+            text,
+            &format!("is too long: cron reads {MAX_LINE_BYTES} characters, and would pass over the whole crontab"),
+        )),
         false => Ok(()),
     }
 }

@@ -11,7 +11,8 @@ const EDITOR: &str = "f() { umask 077; while IFS= read -r l || [ -n \"$l\" ]; do
     case $l in *engine-held-back*) l=\"${l%%engine-held-back*}$ENGINE_GIT_VALUE${l#*engine-held-back}\" ;; esac; printf '%s\\n' \"$l\"; \
     done <\"$1\" >\"$1.engine\" && cat \"$1.engine\" >\"$1\"; rm -f \"$1.engine\"; }; f";
 /// The credential helper that supplies the login to git.
-const CREDENTIAL_HELPER: &str = "!f() { [ \"$1\" = get ] && printf 'username=%s\\npassword=%s\\n' \"$ENGINE_GIT_USER\" \"$ENGINE_GIT_PASSWORD\"; }; f";
+const CREDENTIAL_HELPER: &str =
+    "!f() { [ \"$1\" = get ] && printf 'username=%s\\npassword=%s\\n' \"$ENGINE_GIT_USER\" \"$ENGINE_GIT_PASSWORD\"; }; f";
 
 /// A repository URL, with its credentials split off because git passes URLs to its subprocesses
 /// unchanged.

@@ -139,7 +139,8 @@ impl Git<'_> {
         for name in host.files().names(&self.dest.join(folder)).ok().flatten()? {
             let path = folder.join(name);
             let is_folder = host.files().stat(&self.dest.join(&path)).ok().flatten().is_some_and(|stat| stat.kind == FileKind::Directory);
-            let found = if is_folder { self.first_untracked_in(host, &path, goes) } else { (!goes.contains(path.as_path())).then_some(path) };
+            let found =
+                if is_folder { self.first_untracked_in(host, &path, goes) } else { (!goes.contains(path.as_path())).then_some(path) };
             if found.is_some() {
                 return found;
             }

@@ -288,7 +288,8 @@ fn resize(args: &Args, name: &str, there: &Volume, target: u64, group: &Group, h
     if args.opts.is_none() {
         return host.converge_setting(setting, &Value::from(target as i64), observe, act).map(|_| ());
     }
-    let observe = |host: &mut Host| observed_size(&args.vg, name, Some((target, slack(args, group).min(target.abs_diff(there.size) / 2))), host);
+    let observe =
+        |host: &mut Host| observed_size(&args.vg, name, Some((target, slack(args, group).min(target.abs_diff(there.size) / 2))), host);
     host.converge_setting(setting, &Value::from(target as i64), observe, act).map(|_| ())
 }
 

@@ -64,7 +64,11 @@ fn a_login_is_done_once() {
     let scope =
         scope(&format!("{{ansible_hashi_vault_url: '{url}', ansible_hashi_vault_auth_method: approle, ansible_hashi_vault_role_id: r}}"));
     for path in ["secret/data/shop", "kv/shop"] {
-        assert_secret(&format!("{{{{ lookup('hashi_vault', '{path} secret_id=s') | length }}}}"), &scope, if path == "kv/shop" { "1" } else { "2" });
+        assert_secret(
+            &format!("{{{{ lookup('hashi_vault', '{path} secret_id=s') | length }}}}"),
+            &scope,
+            if path == "kv/shop" { "1" } else { "2" },
+        );
     }
     let logins = asked.lock().unwrap().iter().filter(|line| line.contains("login")).count();
     assert_eq!(logins, 1);

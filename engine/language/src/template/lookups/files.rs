@@ -155,8 +155,10 @@ fn fileglob(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         let found = match Path::new(&term).is_absolute() {
             true => planned_glob(Path::new(&term))?,
             false => {
-                let found =
-                    folders.iter().map(|folder| planned_glob(&folder.join(&term))).find(|found| !matches!(found, Ok(files) if files.is_empty()));
+                let found = folders
+                    .iter()
+                    .map(|folder| planned_glob(&folder.join(&term)))
+                    .find(|found| !matches!(found, Ok(files) if files.is_empty()));
                 found.transpose()?.unwrap_or_default()
             }
         };
@@ -168,7 +170,8 @@ fn fileglob(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 fn filetree(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     for name in request.texts() {
-        let root = candidate_paths(request, &name, "files").iter().map(|place| planned::at(place, false)).find(|found| *found != Found::Missing);
+        let root =
+            candidate_paths(request, &name, "files").iter().map(|place| planned::at(place, false)).find(|found| *found != Found::Missing);
         if let Some(root) = found(root.unwrap_or(Found::Missing))? {
             walk(&root, &root, &mut out)?;
         }

@@ -161,7 +161,13 @@ fn variable_at(path: &[Value], frame: &Arc<Frame>) -> Result<Option<JinjaValue>,
 }
 
 /// Calls a filter or test on the first of `args` by rendering a generated expression.
-fn call_through_template(kind: Kind, name: &str, args: Vec<Value>, named: Vec<(String, Value)>, frame: &Arc<Frame>) -> Result<Value, Error> {
+fn call_through_template(
+    kind: Kind,
+    name: &str,
+    args: Vec<Value>,
+    named: Vec<(String, Value)>,
+    frame: &Arc<Frame>,
+) -> Result<Value, Error> {
     let is_name = |text: &str| text.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '.'));
     if !is_name(name) || !named.iter().all(|(name, _)| is_name(name)) {
         return Err(refuse(format!("`{name}` is no name of a {}", kind.word())));

@@ -96,7 +96,8 @@ impl Walk<'_, '_> {
             return Ok(());
         }
         let error = Diagnostic::input(format!("the folder `{}` holds too much to be copied file by file", self.root.display()));
-        let most = format!("at most {MAX_ENTRIES} files and folders, whose names and digests take no more than {} MiB", MAX_LISTING_BYTES >> 20);
+        let most =
+            format!("at most {MAX_ENTRIES} files and folders, whose names and digests take no more than {} MiB", MAX_LISTING_BYTES >> 20);
         Err(Box::new(error.note(most).hint("pack it and use `unarchive`, or use `synchronize`")))
     }
 }

@@ -129,7 +129,8 @@ fn machines(chosen: &Chosen, groups: &[String], sets: &[String], options: &Optio
     fetch_missing(&api, &own, "/instanceView", COMPUTE, &mut states)?;
     let wanted: Vec<String> = machines.iter().flat_map(|machine| ids(machine, INTERFACES_POINTER, "/id")).collect();
     fetch_missing(&api, &wanted, "", NETWORK, &mut cards)?;
-    let wanted: Vec<String> = cards.values().flat_map(|card| ids(card, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id")).collect();
+    let wanted: Vec<String> =
+        cards.values().flat_map(|card| ids(card, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id")).collect();
     fetch_missing(&api, &wanted, "", NETWORK, &mut addresses)?;
     for machine in &mut machines {
         let of = |ids: Vec<String>, known: &ResourcesById| -> Vec<Json> {

@@ -133,11 +133,12 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let places: Vec<(&String, &Json, Option<String>)> =
         known.iter().flat_map(|(name, cloud)| regions(cloud).map(move |region| (name, cloud, region))).collect();
     let strict = options.flag("fail_on_errors", false)?;
-    let found =
-        services::side_by_side(&places, |(name, cloud, region)| match fetch_region(name, cloud, region.as_deref(), &path, expands, options) {
+    let found = services::side_by_side(&places, |(name, cloud, region)| {
+        match fetch_region(name, cloud, region.as_deref(), &path, expands, options) {
             Err(failure) if !strict && places.len() > 1 => Ok(Value::map([("failure", Value::from(failure.to_string()))])),
             found => found,
-        });
+        }
+    });
     Ok(Value::list(found.map_err(|failure| options.failed(*failure))?))
 }
 
@@ -150,7 +151,14 @@ fn regions(cloud: &Json) -> impl Iterator<Item = Option<String>> {
 }
 
 /// Logs in to one region of a cloud and fetches its servers from `path` and, with `expands`, its volumes.
-fn fetch_region(name: &str, cloud: &Json, region: Option<&str>, path: &str, expands: bool, options: &Options<'_>) -> services::Result<Value> {
+fn fetch_region(
+    name: &str,
+    cloud: &Json,
+    region: Option<&str>,
+    path: &str,
+    expands: bool,
+    options: &Options<'_>,
+) -> services::Result<Value> {
     let session = Session::open(name, cloud, region, &options.around)?;
     let mut nova = session.service("OpenStack's compute service", &["compute"])?;
     // The server fields in the response depend on the requested microversion.
@@ -189,7 +197,10 @@ fn openstack_variable(server: &Value, cloud: &Value, expands: bool) -> Map {
         parts.extend(flavor.get("id").filter(|_| old).map(|id| (Value::str("id"), id.clone())));
         add("flavor", parts.into());
     }
-    add("image", server.get("image").filter(|image| image.as_map().is_some()).map_or(Value::Null, |image| pick_fields(image, IMAGE).into()));
+    add(
+        "image",
+        server.get("image").filter(|image| image.as_map().is_some()).map_or(Value::Null, |image| pick_fields(image, IMAGE).into()),
+    );
     let attached = server.get("os-extended-volumes:volumes_attached").and_then(Value::as_list).unwrap_or_default();
     let attached = Value::list(attached.iter().map(|one| pick_fields(one, ATTACHED).into()));
     let id = server.get("id").cloned().unwrap_or_default();

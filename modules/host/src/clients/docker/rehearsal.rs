@@ -94,7 +94,11 @@ fn handle_request(mut stream: UnixStream, engine: &Engine, to_be: bool, wishes: 
         "GET" => forward_query(engine, to_be, "GET", path, wishes),
         "HEAD" => forward_query(engine, to_be, "HEAD", path, wishes),
         _ => {
-            let wish = Wish { method: method.into(), path: strip_api_version(path).into(), body: serde_json::from_slice(&body).unwrap_or_default() };
+            let wish = Wish {
+                method: method.into(),
+                path: strip_api_version(path).into(),
+                body: serde_json::from_slice(&body).unwrap_or_default(),
+            };
             let answer = fake_success(&wish);
             wishes.push(wish);
             answer

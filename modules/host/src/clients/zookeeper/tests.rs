@@ -115,7 +115,8 @@ fn repeating_server(says: &'static [u8], pause: Duration) -> u16 {
 fn a_server_that_never_comes_to_the_point_is_left() {
     let began = Instant::now();
     let event = b"\0\0\0\x10\xff\xff\xff\xff\0\0\0\0\0\0\0\0\0\0\0\0";
-    let mut session = Session::open("127.0.0.1", repeating_server(event, Duration::ZERO), None).map_err(|t| t.to_string()).expect("a session");
+    let mut session =
+        Session::open("127.0.0.1", repeating_server(event, Duration::ZERO), None).map_err(|t| t.to_string()).expect("a session");
     let said = session.read("/a").map_err(|halt| format!("{halt:?}")).expect_err("no answer");
     assert!(said.contains("the answer is not ZooKeeper's"), "{said}");
 

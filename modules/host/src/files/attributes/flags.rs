@@ -60,7 +60,8 @@ impl FromValue for Flags {
             Some(sign @ ('+' | '-' | '=')) => (sign, &text[1..]),
             Some(_) => ('=', text.as_str()),
         };
-        let bit = |letter| LETTERS.iter().find(|(known, ..)| *known == letter && !READ_ONLY_LETTERS.contains(letter)).map(|(_, bit, _)| *bit);
+        let bit =
+            |letter| LETTERS.iter().find(|(known, ..)| *known == letter && !READ_ONLY_LETTERS.contains(letter)).map(|(_, bit, _)| *bit);
         let bits = letters.chars().map(bit).try_fold(0, |all, bit| Some(all | bit?));
         let bits = bits.ok_or_else(|| format!("must be letters that `chattr` sets, such as \"+i\", not {text:?}"))?;
         Ok(Flags { sign, bits })
@@ -77,7 +78,8 @@ impl Flags {
             '+' => now | self.bits,
             '-' => now & !self.bits,
             _ => {
-                let kept = LETTERS.iter().filter(|(letter, ..)| READ_ONLY_LETTERS.contains(*letter)).fold(EXTENTS, |all, (_, bit, _)| all | bit);
+                let kept =
+                    LETTERS.iter().filter(|(letter, ..)| READ_ONLY_LETTERS.contains(*letter)).fold(EXTENTS, |all, (_, bit, _)| all | bit);
                 now & kept | self.bits
             }
         }

@@ -206,7 +206,8 @@ mod tests {
 
     #[test]
     fn lists_that_do_not_add_up_are_of_no_use() {
-        for (what, other) in [("1 upgraded", "2 upgraded"), ("installed, 2", "installed, 1 downgraded, 2"), ("NEW", "NEUE"), (SUMMARY_SUFFIX, ".")]
+        for (what, other) in
+            [("1 upgraded", "2 upgraded"), ("installed, 2", "installed, 1 downgraded, 2"), ("NEW", "NEUE"), (SUMMARY_SUFFIX, ".")]
         {
             assert_eq!(Listing::parse(&LISTED.replace(what, other), &installed()), None, "{other}");
         }

@@ -189,7 +189,12 @@ mod tests {
         let status = there.map(|(name, architecture)| one(name, architecture, 1, "install")).concat();
         let planned = [("lib".into(), Some(one("lib", "amd64", 2, "install").trim().into())), ("old".into(), None)].into();
         assert_eq!(
-            amend_status(&status, &planned, &[("kept".into(), "hold".into())].into(), &Installed::parse(&one("dpkg", "amd64", 1, "install"))),
+            amend_status(
+                &status,
+                &planned,
+                &[("kept".into(), "hold".into())].into(),
+                &Installed::parse(&one("dpkg", "amd64", 1, "install"))
+            ),
             [one("lib", "i386", 1, "install"), one("kept", "all", 1, "hold"), one("lib", "amd64", 2, "install")].concat()
         );
     }

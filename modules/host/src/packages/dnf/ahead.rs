@@ -69,7 +69,12 @@ impl IncomingPackage {
         let coming = |row: Row| {
             let of = |list: &str| lists.get(&(row.name.as_str(), list)).cloned();
             let provides = of("provides")?.into_iter().collect();
-            Some(IncomingPackage { provides, requires: of("requires").unwrap_or_default(), recommends: of("recommends").unwrap_or_default(), row })
+            Some(IncomingPackage {
+                provides,
+                requires: of("requires").unwrap_or_default(),
+                recommends: of("recommends").unwrap_or_default(),
+                row,
+            })
         };
         rows.into_iter().map(coming).collect()
     }

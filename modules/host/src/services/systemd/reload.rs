@@ -122,7 +122,8 @@ fn has_read_all(manager: &Unit) -> bool {
     folders.sort();
     folders.dedup_by(|folder, before| folder.starts_with(before));
     let shown = Path::new("/proc").metadata().map_or(0, |proc| proc.dev());
-    let aside = IGNORED_PATHS.iter().filter_map(|folder| Path::new(folder).metadata().ok()).map(|folder| (folder.dev(), folder.ino())).collect();
+    let aside =
+        IGNORED_PATHS.iter().filter_map(|folder| Path::new(folder).metadata().ok()).map(|folder| (folder.dev(), folder.ino())).collect();
     let mut look = ChangeSearch { time: read - TICK_SECS, shown, aside, left: MAX_ENTRIES };
     folders.iter().all(|folder| look.is_older(folder))
 }

@@ -41,7 +41,8 @@ use piped;
 /// Returns the arguments of a `_pipe` module: those of the file-writing module `M` without `EXCLUDED_ARGUMENTS`, followed by its own, `O`.
 fn declared<M: Arguments, O: Arguments>() -> Vec<Argument> {
     let own = O::declared();
-    let is_shared = |a: &&Argument| !EXCLUDED_ARGUMENTS.split_whitespace().any(|name| name == a.name) && !own.iter().any(|own| own.name == a.name);
+    let is_shared =
+        |a: &&Argument| !EXCLUDED_ARGUMENTS.split_whitespace().any(|name| name == a.name) && !own.iter().any(|own| own.name == a.name);
     M::declared().iter().filter(is_shared).chain(own).copied().collect()
 }
 

@@ -111,8 +111,11 @@ pub(super) fn converge(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) ->
         if !old.is_empty() {
             // The old object must be deleted to free its name, and a secret cannot be restored. So
             // first check under a temporary name that the new one can be created.
-            let trial =
-                Existing { id: create(kind, &with_name(&body, &trial_name(&full)), engine, host)?, name: trial_name(&full), ..Existing::default() };
+            let trial = Existing {
+                id: create(kind, &with_name(&body, &trial_name(&full)), engine, host)?,
+                name: trial_name(&full),
+                ..Existing::default()
+            };
             remove(&trial, host)?;
         }
         old.iter().try_for_each(|one| remove(one, host))?;

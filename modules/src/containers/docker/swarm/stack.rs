@@ -167,7 +167,8 @@ fn deploy_command(args: &Args, program: &str, place: &[String], detach: bool, fi
 fn rehearse(args: &Args, program: &str, files: &[PathBuf], engine: &Engine, host: &mut Host) -> Result<Vec<Wish>, ModuleError> {
     let stage = host.files().stage(files)?;
     let places: Vec<PathBuf> = files.iter().map(|file| stage.place(file)).collect();
-    let (output, wishes) = host.rehearse(engine, |address| deploy_command(args, program, &["--host".into(), address.into()], true, &places))?;
+    let (output, wishes) =
+        host.rehearse(engine, |address| deploy_command(args, program, &["--host".into(), address.into()], true, &places))?;
     if !output.success() {
         let failure = Failure::new(format!("docker stack up failed: {}", stage.unmasked(output.errors().trim())));
         return Err(host.premature(failure.with("rc", output.code).with("stderr", output.errors())));

@@ -55,12 +55,10 @@ pub(crate) fn measure(count: usize, names: usize, rounds: usize) -> Result<Vec<R
             .figure("with a worker", each(helped), "ms", None)
             .figure("of it", helped / alone, "x", Some(MAX_CONTROLLER_SHARE)),
         Row::new(format!("{names} times `ssh host true`")).figure("time", ssh, "s", None),
-        Row::new(format!("plan for {names} names")).figure("time", own, "s", None).figure("of ssh", own / ssh, "x", Some(MAX_TIME_RATIO)).figure(
-            "memory",
-            memory,
-            "MiB",
-            Some(Goal::AtMost(MEMORY_BUDGET_MIB.0 + MEMORY_BUDGET_MIB.1 * names as f64)),
-        ),
+        Row::new(format!("plan for {names} names"))
+            .figure("time", own, "s", None)
+            .figure("of ssh", own / ssh, "x", Some(MAX_TIME_RATIO))
+            .figure("memory", memory, "MiB", Some(Goal::AtMost(MEMORY_BUDGET_MIB.0 + MEMORY_BUDGET_MIB.1 * names as f64))),
     ])
 }
 

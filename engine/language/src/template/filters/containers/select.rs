@@ -79,8 +79,7 @@ fn ternary(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
 
 /// The methods of a Python dictionary. Attribute lookups in filters resolve to these if there is no
 /// key with the same name.
-const DICT_METHODS: [&str; 11] =
-    ["clear", "copy", "fromkeys", "get", "items", "keys", "pop", "popitem", "setdefault", "update", "values"];
+const DICT_METHODS: [&str; 11] = ["clear", "copy", "fromkeys", "get", "items", "keys", "pop", "popitem", "setdefault", "update", "values"];
 
 /// Implements `attr`, which does not look at the keys of a dictionary.
 fn attr(call: &Call) -> Result<JinjaValue, Error> {

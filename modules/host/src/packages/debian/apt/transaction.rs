@@ -73,7 +73,9 @@ impl Packages<'_> {
             Some((Passage::Passed, output)) if !output.success() => self.tolerate_unrelated_failure(verb, output, &steps, todo).map(Some),
             // A simulation shows whether apt rejects the packages, or failed because of its lock or
             // a download.
-            Some((_, output)) if !output.success() => require_success(&self.foresee_apt(simulation)?, todo).and(Err(apt_failed(verb, &output))),
+            Some((_, output)) if !output.success() => {
+                require_success(&self.foresee_apt(simulation)?, todo).and(Err(apt_failed(verb, &output)))
+            }
             ran => Ok(ran.map(|(_, output)| output)),
         }
     }

@@ -98,7 +98,11 @@ fn a_package_stays_if_another_takes_the_place_of_what_it_needs() {
 fn nothing_is_shared_out_if_a_step_has_no_known_reason() {
     assert_eq!(changing("2.4.5").len(), 0, "that apt does not upgrade `lib-doc` for its source's sake");
     for line in ["Remv nano [7.2-1]", "Inst curl [7.88-1] (7.88-2 s [amd64])", "Inst other (1 s [all])", "Inst libx:i386 (1.0 s [i386])"] {
-        assert_eq!(joint(&format!("{SIMULATION}{line}\n"), PARAGRAPHS, &["shop", "post", "blog", "tool"], &["libc6 2.36"]).len(), 0, "{line}");
+        assert_eq!(
+            joint(&format!("{SIMULATION}{line}\n"), PARAGRAPHS, &["shop", "post", "blog", "tool"], &["libc6 2.36"]).len(),
+            0,
+            "{line}"
+        );
     }
     let downgrade =
         joint("Inst lib [2] (1 s [all])\nInst old (1 s [all])\n", "Package: old\nVersion: 1\nDepends: lib (= 1)", &["old"], &["lib 2"]);
