@@ -13,11 +13,11 @@ mod play;
 mod run;
 mod task;
 
-use crate::error::{Diagnostic, Result};
 use crate::graph::Context;
 use crate::playbook::{Keywords, PlayItem, playbook_file};
 use crate::vars::HostScope;
 use indexmap::IndexSet;
+use language::diagnostic::{Diagnostic, Result};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -33,11 +33,8 @@ pub use run::selection::TargetFilter;
 pub use run::settings::{CommandLine, MoreSettings, Prune, ReviewedPlan, Settings};
 pub use run::{Listing, PlayUse, Run, Setup};
 
-// Old names of these types, kept for external users.
-pub use self::{
-    HostExit as Gone, ReviewedPlan as Reviewed, TargetFilter as Aim, UnfinishedHost as Undone, UnknownDrift as Unanswered,
-    UnknownDriftReason as Unknown,
-};
+#[doc(hidden)]
+pub use crate::compat::apply::*;
 
 impl Run {
     /// Runs playbooks in order.

@@ -11,17 +11,17 @@ mod tasks;
 mod variables;
 mod walk;
 
-use crate::error::Diagnostic;
 use crate::graph::check::has_template;
 use crate::inventory::Inventory;
 use crate::playbook::Loader;
-use crate::template::Templates;
+use language::diagnostic::Diagnostic;
+use language::template::Templates;
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use variables::VariableUse;
 
-// Alias kept for backward compatibility.
-pub use self::Severity as Weight;
+#[doc(hidden)]
+pub use crate::compat::check::*;
 
 /// How serious a finding is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

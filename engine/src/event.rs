@@ -1,10 +1,10 @@
 //! The events of a run. Reports and saved plans are built from them alone.
 
-use crate::error::Diagnostic;
 use crate::playbook::Task;
-use crate::source::Place;
-use modules::change::Change;
-use modules::value::Value;
+use language::diagnostic::Diagnostic;
+use language::source::Place;
+use protocol::change::Change;
+use protocol::value::Value;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;

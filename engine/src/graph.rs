@@ -8,14 +8,14 @@ pub mod draw;
 pub mod scheduler;
 pub mod tags;
 
-// The old name of this module, kept for external users.
-pub use self::dependencies as outlook;
+#[doc(hidden)]
+pub use crate::compat::graph::*;
 
 use crate::event::TaskName;
 use crate::playbook::Task;
 use crate::playbook::controller_actions::{self, Trait};
 pub use crate::vars::{Context, Part, Section};
-use crate::yaml::Node;
+use language::yaml::Node;
 use std::sync::{Arc, OnceLock};
 
 /// One step of a play, the same for all hosts.

@@ -17,9 +17,9 @@ pub mod servers;
 pub mod solve;
 pub mod version;
 
-use crate::error::{Diagnostic, Result};
 use api::{Api, Release};
 use cache::Cache;
+use language::diagnostic::{Diagnostic, Result};
 use lock::{Lock, Locked};
 use manifest::SignaturePolicy;
 use package::{Package, again, direct};
@@ -139,7 +139,7 @@ impl Installer<'_> {
                 // Keep only the packages from this source. Their dependencies are resolved below.
                 let (how, source) = lock::origin(wanted);
                 locked
-                    .retain(|package| package.locked.how == how && package.locked.source == modules::host::web::without_password(&source));
+                    .retain(|package| package.locked.how == how && package.locked.source == host::clients::http::without_password(&source));
                 return Ok(locked);
             }
             self.fetching(&wanted.origin, &wanted.shown());
@@ -223,7 +223,7 @@ impl Installer<'_> {
             name,
             version: Some(release.version.to_string()),
             how: "galaxy".into(),
-            source: modules::host::web::without_password(&api.server.url),
+            source: host::clients::http::without_password(&api.server.url),
             archive: Some(archive),
             content,
             dependencies: release.dependencies.clone(),
@@ -306,7 +306,7 @@ impl Installer<'_> {
                 name: name.clone(),
                 version: Some(info.version),
                 how: "galaxy".into(),
-                source: modules::host::web::without_password(&api.server.url),
+                source: host::clients::http::without_password(&api.server.url),
                 src: (*on_galaxy != name).then(|| on_galaxy.clone()),
                 url: Some(info.url.clone()),
                 ..Locked::default()
@@ -416,7 +416,7 @@ impl Installer<'_> {
         let digest = format!("sha256:{}", release.sha256);
         let differs = |who: &str| {
             let error = Diagnostic::input(format!("the archive of `{}` {} is not what {who} says", package.locked.name, release.version));
-            Box::new(error.note(format!("it comes from {}", modules::host::web::without_password(&release.url))))
+            Box::new(error.note(format!("it comes from {}", host::clients::http::without_password(&release.url))))
         };
         if package.locked.archive.as_ref().is_some_and(|archive| *archive != digest) {
             return Err(differs("the lock file"));

@@ -13,17 +13,17 @@ mod show;
 mod sources;
 mod unreadable;
 
-use crate::error::{Diagnostic, Result};
-use crate::source::Place;
-use crate::template::Binding;
-use crate::vault::Vault;
-use crate::yaml::{Data, Node};
 pub use export::Format;
 use files::Folders;
 pub(crate) use formats::python_literal;
 use indexmap::{IndexMap, IndexSet};
-use modules::value::Value;
+use language::diagnostic::{Diagnostic, Result};
+use language::source::Place;
+use language::template::Binding;
+use language::vault::Vault;
+use language::yaml::{Data, Node};
 pub(crate) use pattern::is_like;
+use protocol::value::Value;
 pub use show::View;
 pub(crate) use sources::is_list;
 use std::collections::HashMap;
@@ -67,7 +67,7 @@ impl Var {
 }
 
 /// Variables by name. The last value wins.
-pub type Vars = modules::fast::IndexMap<String, Var>;
+pub type Vars = protocol::hash_map::IndexMap<String, Var>;
 
 /// The hosts and groups. The groups `all` and `ungrouped` always exist.
 #[derive(Debug, Clone)]
@@ -101,7 +101,7 @@ pub struct Reading {
     /// `hash_behaviour = merge`: dictionaries from several sources are merged.
     pub merge: bool,
     /// Extra variables, for inventory plugins that use them.
-    pub extra: Arc<modules::value::Map>,
+    pub extra: Arc<protocol::value::Map>,
     /// True if an unreadable source is only a warning, as in Ansible.
     pub lenient: bool,
     /// `any_unparsed_is_failed`: every source must be readable.

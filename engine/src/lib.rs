@@ -1,11 +1,12 @@
-//! What stays with the user: reading, planning, carrying out, reporting. The order below is the way of the data.
+//! The controller: reads inventories and playbooks, plans and applies them through agents on the hosts, and reports the results.
 
-// Output goes through `report::output` alone.
+// All output must go through `report::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 pub mod apply;
 pub mod check;
 pub mod cli;
+mod compat;
 pub mod event;
 pub mod graph;
 pub mod install;
@@ -17,23 +18,17 @@ pub mod report;
 pub mod transport;
 pub mod vars;
 
-pub use language::diagnostic as error;
-pub(crate) use language::python;
-pub use language::{plugins, template, yaml};
+#[doc(hidden)]
+pub use crate::compat::*;
 
-/// Texts that the user wrote, places in them, and the files of this machine.
+// The types that this crate's interface uses, so that programs need no second dependency.
+pub use language::diagnostic as error;
+pub use language::{plugins, template, vault, yaml};
+
+/// Source files, locations in them, and access to the controller's files.
 pub mod source {
-    pub use language::files::file_cache::FileCache as Unchanged;
-    pub(crate) use language::files::{checkout as place, trust, unreadable, write as written};
+    #[doc(hidden)]
+    pub use crate::compat::source::*;
     pub use language::files::{inputs, listed, near, output, planned, project};
     pub use language::source::{Place, Source};
 }
-
-/// Ansible Vault: files and texts that only those who know a password can read.
-pub mod vault {
-    pub use language::vault::*;
-    pub(crate) use language::vault::{REDACTED as COVER, Redaction as Cover};
-}
-
-// The earlier place of this module, for programs that use it.
-pub use graph::scheduler as schedule;

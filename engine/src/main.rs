@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 #[global_allocator]
-static ALLOCATOR: engine::template::Allocator = engine::template::Allocator;
+static ALLOCATOR: language::template::Allocator = language::template::Allocator;
 
 fn main() -> ExitCode {
     // This must run first, before any thread or lookup can load a name service module that a static

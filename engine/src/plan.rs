@@ -10,15 +10,15 @@ pub(crate) mod staleness;
 pub(crate) mod unified_diff;
 pub(crate) mod unreported;
 
-// The old name of this module, kept for external users.
-pub use self::fingerprint as seal;
+#[doc(hidden)]
+pub use crate::compat::plan::*;
 
 pub use crate::event::Wave;
 use crate::event::{Changed, Status};
 use fingerprint::Fingerprint;
 use indexmap::IndexMap;
-use modules::change::{Action, Partial};
-use modules::value::Value;
+use protocol::change::{Action, Partial};
+use protocol::value::Value;
 pub use record::{Recorder, differs};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -154,7 +154,7 @@ pub struct PlannedField {
 
 /// Serializes values as plain JSON, with placeholders for unknown and secret parts.
 mod json {
-    use modules::value::Value;
+    use protocol::value::Value;
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
     pub(super) fn serialize<S: Serializer>(value: &Value, s: S) -> Result<S::Ok, S::Error> {

@@ -20,27 +20,27 @@ pub use task_action::actions;
 use task_action::{action, key_value};
 pub(crate) use task_action::{action_arguments, controller_actions};
 
+#[doc(hidden)]
+pub use crate::compat::playbook::*;
 pub use action::{key_values, unknown_module};
 pub(crate) use actions::takes_text;
 pub use actions::{known_module, short_name};
 pub use files::Duplicates;
 pub(crate) use keywords::{FUNCTIONS, is_no_flag, is_task_keyword};
-pub use language::collections::redirects as routing;
-pub(crate) use language::collections::runtime::in_group as in_group_among;
 pub use language::collections::runtime::playbook_file;
 pub use library::search;
 pub use loader::Loader;
 pub use role::{ROLES_PATH, Role};
 pub use table::Table;
 
-use crate::source::Place;
-use crate::yaml::Node;
+use language::source::Place;
+use language::yaml::Node;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 /// Returns true if the `module_defaults` entry `group/NAME` applies to a module.
 pub fn in_group(module: &str, group: &str, near: &std::path::Path) -> bool {
-    in_group_among(module, group, near, &library::searched_collections(None))
+    language::collections::runtime::in_group(module, group, near, &library::searched_collections(None))
 }
 
 /// Unrendered variables, in source order.

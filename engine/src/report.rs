@@ -14,6 +14,5 @@ pub mod resume_hint;
 pub(crate) mod terminal;
 pub mod tree;
 
-// Former names of these modules, kept for compatibility.
-pub use self::plan::{html, junit, markdown, text as plan_text};
-pub use self::{ansible as familiar, resume_hint as undone};
+#[doc(hidden)]
+pub use crate::compat::report::*;

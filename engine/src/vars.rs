@@ -2,7 +2,6 @@
 
 mod cache;
 mod context;
-mod earlier_names;
 mod facts;
 mod magic;
 mod pending;
@@ -12,21 +11,20 @@ mod scope;
 mod task_results;
 mod unknown;
 
-use crate::error::{Diagnostic, Result};
-use crate::inventory::merge;
-use crate::inventory::{Inventory, PlaybookVars, UnreadableVars, Var};
+use crate::inventory::{Inventory, PlaybookVars, UnreadableVars, Var, merge};
 use crate::playbook::{self, Loader};
-use crate::template::Binding;
-use crate::vault::Vault;
-use crate::yaml::Node;
 pub use cache::FactCache;
 pub use context::{Context, Part, Section};
+use language::diagnostic::{Diagnostic, Result};
 pub(crate) use language::locks::{lock, read, write};
+use language::template::Binding;
+use language::vault::Vault;
+use language::yaml::Node;
 pub(crate) use magic::{NAMES as MAGIC, OF_OTHERS};
-use modules::fast::{HashMap, IndexMap};
-use modules::value::{Map, Value};
 pub use pending::{ExpectedEffects, ExpectedFacts, PendingView};
 pub use play::{PlayInstance, RoleInstance, RoleRun, VisibleHosts};
+use protocol::hash_map::{HashMap, IndexMap};
+use protocol::value::{Map, Value};
 pub use scope::{HostScope, Levels};
 use std::collections::{BTreeSet, HashSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -34,11 +32,8 @@ use std::sync::{Arc, Mutex, RwLock};
 pub use task_results::TaskResults;
 pub use unknown::{UncertainNames, UncertainVariables};
 
-// Old names of these types, kept for external users.
-pub use self::{
-    ExpectedEffects as Promise, ExpectedFacts as Facts, HostMemory as Memory, PendingView as Sight, UncertainNames as Names,
-    UncertainVariables as Open, VisibleHosts as Shown,
-};
+#[doc(hidden)]
+pub use crate::compat::vars::*;
 
 /// All variables of a run.
 pub struct Fleet {
@@ -428,11 +423,11 @@ pub(crate) fn last<'a>(vars: &'a playbook::Vars, name: &str) -> Option<&'a Node>
 pub fn extra_vars(option: &str, vault: &Vault) -> Result<IndexMap<String, Binding>> {
     let source = match option.strip_prefix('@') {
         Some(path) => {
-            let source = crate::source::Source::read(path);
+            let source = language::source::Source::read(path);
             let source = source.map_err(|e| e.note(format!("its variables are asked for by `-e {option}`")))?;
             vault.plain(source)?
         }
-        None => crate::source::Source::new("--extra-vars", option),
+        None => language::source::Source::new("--extra-vars", option),
     };
     let mut vars = IndexMap::default();
     let trimmed = option.trim_start();
@@ -445,9 +440,12 @@ pub fn extra_vars(option: &str, vault: &Vault) -> Result<IndexMap<String, Bindin
     for node in crate::yaml::parse(&source)?.nodes {
         let Some(pairs) = node.as_map() else {
             return Err(Box::new(
-                Diagnostic::input(format!("extra variables must be a dictionary, not {}", crate::error::with_article(node.type_name())))
-                    .at(node.place())
-                    .hint("write `-e name=value`, `-e '{\"name\": value}'` or `-e @file.yaml`"),
+                Diagnostic::input(format!(
+                    "extra variables must be a dictionary, not {}",
+                    language::diagnostic::with_article(node.type_name())
+                ))
+                .at(node.place())
+                .hint("write `-e name=value`, `-e '{\"name\": value}'` or `-e @file.yaml`"),
             ));
         };
         for (key, value) in pairs {

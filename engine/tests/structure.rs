@@ -45,6 +45,26 @@ fn names(code: &str, from: &str) -> BTreeSet<String> {
 }
 
 #[test]
+fn deprecated_paths_are_not_used() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let last_name = regex::Regex::new(r"(\w+)[,;}]").unwrap();
+    let sources = CRATES.iter().flat_map(|place| files(&root.join(place))).filter(|path| !path.to_string_lossy().contains("compat"));
+    let sources: Vec<(PathBuf, String)> = sources.map(|path| (path.clone(), std::fs::read_to_string(path).unwrap())).collect();
+    for (name, place) in [("modules", "modules/src"), ("host", "modules/host/src")] {
+        let compat = std::fs::read_to_string(root.join(place).join("compat.rs")).unwrap();
+        let top_level: String = compat.split("pub(crate) mod").next().unwrap().lines().filter(|line| !line.starts_with("//")).collect();
+        let deprecated: BTreeSet<String> = last_name.captures_iter(&top_level).map(|found| found[1].to_owned()).collect();
+        assert!(deprecated.len() > 10, "{deprecated:?}");
+        for (path, code) in &sources {
+            let is_own = path.starts_with(root.join(place));
+            let used = names(code, &if is_own { "crate::".to_owned() } else { format!("use {name}::") });
+            let used: Vec<&String> = used.intersection(&deprecated).filter(|name| *name != "self").collect();
+            assert!(used.is_empty(), "{} uses {used:?}", path.display());
+        }
+    }
+}
+
+#[test]
 fn folders_import_only_from_those_below() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let (tests, visibility) =
@@ -68,7 +88,7 @@ fn folders_import_only_from_those_below() {
                 let code = visibility.replace_all(&tests.replace(&code, ""), "pub").into_owned();
                 let mut names = names(&code, "crate::");
                 names.extend(self::names(&code, &format!(" {}", "super::".repeat(module.len()))));
-                let own = module.first().filter(|name| *name != "lib" && *name != "main")?.clone();
+                let own = module.first().filter(|name| !["compat", "lib", "main"].contains(&name.as_str()))?.clone();
                 Some((own, names))
             })
             .collect();

@@ -2,12 +2,11 @@
 
 mod option_names;
 
+#[doc(hidden)]
+pub use crate::compat::module::*;
 use host::files::edit::lines;
 use host::{Assumption, Host};
 use protocol::arguments::{Argument, ArgumentError, Arguments};
-#[doc(hidden)]
-pub use protocol::outcome::Halt;
-pub use protocol::outcome::{Failure, ModuleError, Outcome, Refused};
 use protocol::value::{Map, Value};
 use serde::{Deserialize, Serialize};
 

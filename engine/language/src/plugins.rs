@@ -8,7 +8,7 @@ pub mod stand_ins;
 
 use crate::diagnostic::{Diagnostic, Kind as ErrorKind, Result};
 pub use files::{also, bases, generation, near};
-use modules::value::{Map, Value};
+use protocol::value::{Map, Value};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};

@@ -7,7 +7,7 @@
 
 pub mod markup;
 
-use modules::value::Value;
+use protocol::value::Value;
 use std::borrow::Cow;
 use std::fmt::Write;
 

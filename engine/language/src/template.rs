@@ -26,8 +26,8 @@ use crate::vault::Vault;
 use crate::yaml::Node;
 pub use crate::yaml::{to_folded_yaml, to_indented_yaml, to_yaml};
 use environment::Environments;
-use modules::value::Value;
 pub use plugins::missing;
+use protocol::value::Value;
 pub use rendering::condition::{Condition, lone, reads_variables};
 pub use rendering::memory::Allocator;
 use rendering::{condition, evaluate, files, gaps, plugins as user_plugins, variables};
@@ -171,7 +171,7 @@ impl Templates {
         self.report_secrets(self.files.of(FileKey(file.clone(), options.to_vec()), scope, render), scope)
     }
 
-    /// Renders an argument partially, for a plan. [`modules::value::GAP`] replaces unknown values
+    /// Renders an argument partially, for a plan. [`protocol::value::GAP`] replaces unknown values
     /// and the parts that depend on them, and [`crate::vault::REDACTED`] replaces secrets. Returns
     /// `None` if the rest cannot be rendered either.
     pub fn sketch(&self, node: &Node, scope: &Arc<dyn Scope>) -> Option<String> {

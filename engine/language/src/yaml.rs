@@ -9,7 +9,7 @@ pub(crate) mod writer;
 
 use crate::diagnostic::Result;
 use crate::source::{Place, Source};
-use modules::value::Value;
+use protocol::value::Value;
 use std::sync::Arc;
 pub use writer::{to_folded_yaml, to_indented_yaml, to_yaml};
 

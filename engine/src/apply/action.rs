@@ -23,10 +23,10 @@ use crate::apply::module::{background, depends_on_unknown, external, on_host, su
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::output_limit::limit_output_lines;
 use crate::apply::run::redaction::{Redactor, with_secrets_marked};
-use crate::error::{Kind, Result};
 use crate::playbook::{library, short_name};
 use crate::vars::HostScope;
-use modules::value::Map;
+use language::diagnostic::{Kind, Result};
+use protocol::value::Map;
 use std::sync::Arc;
 
 /// Actions that do not support `async`, because part of their work runs on the controller.

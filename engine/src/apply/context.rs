@@ -17,10 +17,10 @@ use crate::event::{Event, TaskName};
 use crate::graph::{Context, Step};
 use crate::playbook::{Task, short_name};
 use crate::vars::HostScope;
-use modules::value::{Map, Value};
-use modules::wire;
 use name::task_name;
 use probes::Probes;
+use protocol::messages;
+use protocol::value::{Map, Value};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use tokio::sync::{Mutex, OnceCell};
@@ -183,9 +183,9 @@ impl TaskContext<'_> {
 
     /// Returns the position of the task's requests in the host's queue. The agent uses it to refuse
     /// requests sent before a failure.
-    pub(crate) fn queue_position(&self) -> wire::QueuePosition {
+    pub(crate) fn queue_position(&self) -> messages::QueuePosition {
         let is_speculative = !self.snapshot.is_next && self.started.get().is_none();
-        wire::QueuePosition { number: self.slot.number(), failures: self.snapshot.failures, ahead: is_speculative }
+        messages::QueuePosition { number: self.slot.number(), failures: self.snapshot.failures, ahead: is_speculative }
     }
 
     /// Records that the host refused to start the task.

@@ -5,14 +5,14 @@ pub(crate) mod diff;
 pub(crate) mod hidden_names;
 pub(crate) mod output_limit;
 
-use crate::error::{Diagnostic, Kind};
 use crate::event::{Changed, FAILED_WHEN, Status, TaskResult};
 use crate::vars::UncertainNames;
-use crate::vault::{COVER, Cover};
-use crate::yaml::Node;
 use action_result::{ActionResult, FactOwner};
-use modules::change::{Action, Change};
-use modules::value::{Map, Value, python_lines};
+use language::diagnostic::{Diagnostic, Kind};
+use language::vault::{REDACTED, Redaction};
+use language::yaml::Node;
+use protocol::change::{Action, Change};
+use protocol::value::{Map, Value, python_lines};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -305,7 +305,7 @@ impl TaskOutcome {
     }
 
     /// Redacts secrets in all messages.
-    pub(crate) fn covered(mut self, cover: &Cover) -> TaskOutcome {
+    pub(crate) fn covered(mut self, cover: &Redaction) -> TaskOutcome {
         let text = |text: Option<String>| text.map(|text| cover.text(&text));
         self.message = text(self.message);
         self.hint = text(self.hint);
@@ -374,7 +374,7 @@ impl TaskOutcome {
 
     fn set_changed(&mut self, changed: Changed) {
         self.changed = changed;
-        if changed == Changed::No && self.changes.iter().all(modules::change::Change::may_be_none) {
+        if changed == Changed::No && self.changes.iter().all(protocol::change::Change::may_be_none) {
             self.unreport_changes();
         }
         self.set_value(
@@ -444,7 +444,7 @@ impl TaskOutcome {
         let seen = |change: &Change| Change { brought_by: change.brought_by.as_deref().map(hidden_names::covered), ..change.clone() };
         let changed = || self.value.get("changed").cloned().unwrap_or(Value::Bool(false));
         let censored = || Value::map([("censored", Value::str(CENSORED)), ("changed", changed())]);
-        let changes = || self.changes.iter().map(|change| seen(&covered(change, |_| COVER.into()))).collect();
+        let changes = || self.changes.iter().map(|change| seen(&covered(change, |_| REDACTED.into()))).collect();
         TaskResult {
             status: self.status,
             changed: if self.earlier { Changed::No } else { self.changed },
@@ -462,7 +462,7 @@ impl TaskOutcome {
             problem: if hidden { None } else { self.problem.clone() },
             warnings: if hidden { Vec::new() } else { self.warnings.clone() },
             delegate: self.delegate.clone(),
-            item: if hidden { item.map(|_| COVER.into()) } else { item },
+            item: if hidden { item.map(|_| REDACTED.into()) } else { item },
             elapsed,
             hidden,
             quiet: self.quiet,
@@ -481,7 +481,7 @@ fn covered(change: &Change, hide: fn(Value) -> Value) -> Change {
     // A command's name is its whole command line.
     let is_path = change.name.starts_with('/') && !change.name.contains(char::is_whitespace);
     if change.kind == "command" || change.action == Action::Run && !is_path {
-        change.name = COVER.into();
+        change.name = REDACTED.into();
     }
     change
 }

@@ -12,7 +12,6 @@ use crate::apply::run::batch::handler_table::HandlerTable;
 use crate::apply::run::batch::instance::instance;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::{Listing, PlayUse, Run, variables_of};
-use crate::error::{Diagnostic, Result};
 use crate::event::Event;
 use crate::graph::dag::{Dag, Strategy};
 use crate::graph::dependencies::Dependencies;
@@ -20,15 +19,16 @@ use crate::graph::scheduler::{walk, walk_in_chains};
 use crate::graph::{Context, Step, StepKind, dag};
 use crate::plan::Wave;
 use crate::playbook::Vars;
-use crate::template::Scope;
 use crate::vars::{HostScope, PlayInstance, lock};
-use crate::yaml::Node;
 use futures::FutureExt;
 use hosts::{batches, empty, order, pattern_text, refuse_unmatched, select};
 use indexmap::{IndexMap, IndexSet};
-use modules::args::FromValue;
-use modules::value::Value;
+use language::diagnostic::{Diagnostic, Result};
+use language::template::Scope;
+use language::yaml::Node;
+use modules::shared_arguments::FromValue;
 use order::{add_turns, is_here, waiting_rules};
+use protocol::value::Value;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -146,7 +146,7 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
 /// Renders a play keyword. Returns `None` if it is absent, null or `omit`.
 pub(crate) fn keyword(run: &Run, node: Option<&Node>, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
     let value = node.map(|n| run.templates.value(n, scope)).transpose()?;
-    Ok(value.filter(|v| !matches!(v, Value::Null) && v.as_str() != Some(crate::template::OMIT)))
+    Ok(value.filter(|v| !matches!(v, Value::Null) && v.as_str() != Some(language::template::OMIT)))
 }
 
 /// Returns the play's `max_fail_percentage`, or `None` if it is unset or not a number.

@@ -16,7 +16,6 @@ pub(crate) mod selection;
 pub(crate) mod settings;
 pub(crate) mod turns;
 
-use crate::error::{Diagnostic, Result};
 use crate::event::{Event, Observer};
 use crate::graph::Step;
 use crate::graph::compile::Compiler;
@@ -24,16 +23,16 @@ use crate::graph::dependencies::Dependencies;
 use crate::plan::compare::Guard;
 use crate::playbook::{Keywords, Play, Vars};
 use crate::remote::Remotes;
-use crate::template::Scope;
-use crate::template::Templates;
 use crate::transport::bus::KeptRun;
 use crate::vars::Fleet;
-use crate::yaml::Node;
 use access::AccessChanges;
 use batch::Batch;
 use host_queue::HostQueues;
 use known_secrets::HostSecrets;
-use modules::args::FromValue;
+use language::diagnostic::{Diagnostic, Result};
+use language::template::{Scope, Templates};
+use language::yaml::Node;
+use modules::shared_arguments::FromValue;
 use package_tasks::PackageTasks;
 use progress::{HostExit, Progress};
 use records::commit::CommitProbe;
@@ -114,7 +113,7 @@ pub struct Run {
     /// for.
     dependencies: Mutex<Option<(u64, Arc<Dependencies>)>>,
     /// The `set_stats` statistics, per host or for the whole run.
-    pub stats: Mutex<indexmap::IndexMap<Option<String>, modules::value::Map>>,
+    pub stats: Mutex<indexmap::IndexMap<Option<String>, protocol::value::Map>>,
     /// The secrets of background jobs, by job ID.
     pub(crate) background_secrets: Mutex<HashMap<String, Arc<Redactor>>>,
     pub(crate) stopped: AtomicBool,
@@ -183,7 +182,7 @@ impl Run {
 
     /// Like `new`, with additional options.
     pub fn with(setup: Setup, more: MoreSettings) -> Arc<Run> {
-        crate::source::planned::forget();
+        language::files::planned::forget();
         crate::transport::make_room(crate::vars::read(&setup.fleet.inventory).hosts.len());
         let observer = setup.observer.clone();
         setup.remotes.hear(move |warning| tell(&*observer, warning));

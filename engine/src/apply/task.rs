@@ -19,15 +19,15 @@ use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::host_queue::{QueueSlot, Snapshot};
 use crate::apply::run::progress::HostExit;
-use crate::error::{Diagnostic, Result};
 use crate::event::{Changed, Event, Notice, Status};
 use crate::graph::{Step, StepKind};
 use crate::playbook::controller_actions::Trait;
 use crate::playbook::{Task, controller_actions, short_name};
-use crate::template::Condition;
 use crate::vars::{HostScope, prediction};
-use crate::vault::Cover;
-use crate::yaml::Node;
+use language::diagnostic::{Diagnostic, Result};
+use language::template::Condition;
+use language::vault::Redaction;
+use language::yaml::Node;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -139,7 +139,7 @@ fn module_called(run: &Run, task: &Task, scope: &HostScope) -> Result<Option<Arc
     if !task.action.module.contains("{{") {
         return Ok(None);
     }
-    let node = Node::new(task.action.place.clone(), crate::yaml::Data::Str(task.action.module.as_str().into()));
+    let node = Node::new(task.action.place.clone(), language::yaml::Data::Str(task.action.module.as_str().into()));
     let mut task = task.clone();
     task.action.module = run.templates.value(&node, &scope.shared())?.to_string();
     Ok(Some(Arc::new(task)))
@@ -294,7 +294,7 @@ impl TaskContext<'_> {
         if secrets.is_empty() || outcome.says_nothing() {
             return outcome;
         }
-        outcome.covered(&Cover::of(secrets.iter(), self.run.templates.vault()))
+        outcome.covered(&Redaction::of(secrets.iter(), self.run.templates.vault()))
     }
 
     /// Returns the outcome for a false condition. The task is still treated as declared.
@@ -308,7 +308,7 @@ impl TaskContext<'_> {
         let name = crate::playbook::short_name(&self.task.action.module);
         // `changed_when` can declare a change even for a read-only module.
         if let Some(says) = &self.task.changed_when {
-            return matches!(says.data(), crate::yaml::Data::Bool(false));
+            return matches!(says.data(), language::yaml::Data::Bool(false));
         }
         modules::registry::only_reads(name) || controller_actions::has(name, Trait::OnlyLooks)
     }

@@ -1,11 +1,11 @@
 //! Finds non-boolean conditions, which ansible-core 2.19 and later reject when they are evaluated.
 
 use super::{Finding, Severity};
-use crate::error::Diagnostic;
 use crate::inventory::Inventory;
 use crate::playbook::Vars;
-use crate::template::{Kind, Templates};
-use crate::yaml::{Data, Node};
+use language::diagnostic::Diagnostic;
+use language::template::{Kind, Templates};
+use language::yaml::{Data, Node};
 use std::collections::BTreeMap;
 
 /// Strings commonly used for true and false.

@@ -3,11 +3,11 @@
 
 use super::tasks::argument;
 use super::walk::{PlayScope, SearchPath, Walk, folders};
-use crate::error::Diagnostic;
 use crate::playbook::{Task, short_name};
-use crate::source::Source;
-use crate::yaml::Node;
-use modules::args::FromValue;
+use language::diagnostic::Diagnostic;
+use language::source::Source;
+use language::yaml::Node;
+use modules::shared_arguments::FromValue;
 
 /// A file whose entire content a task writes.
 pub(super) struct WrittenFile {

@@ -4,9 +4,9 @@
 use super::walk::{PlayScope, SearchPath, Walk};
 use crate::graph::check::has_template;
 use crate::playbook::Task;
-use crate::template::{Binding, Scope};
-use crate::yaml::{Data, Node};
-use modules::value::Value;
+use language::template::{Binding, Scope};
+use language::yaml::{Data, Node};
+use protocol::value::Value;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -3,11 +3,11 @@
 use super::known_values::Resolved;
 use super::tasks::argument;
 use super::walk::{PlayScope, SearchPath, Walk, files_below, folder, with_folders};
-use crate::error::{Diagnostic, Result};
 use crate::graph::check::has_template;
 use crate::playbook::{Role, RoleUse, Task};
-use crate::source::Place;
-use crate::yaml::{Data, Node};
+use language::diagnostic::{Diagnostic, Result};
+use language::source::Place;
+use language::yaml::{Data, Node};
 use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ impl Walk<'_> {
         let around = folder(&whole);
         // Playbooks are usually next to the `roles` directory.
         let dir = if around.ends_with("roles") { folder(&around) } else { around.clone() };
-        crate::plugins::near(&dir);
+        language::plugins::near(&dir);
         let mut stage = PlayScope { dir, lone: true, ..PlayScope::default() };
         match self.loader.role(&whole.to_string_lossy(), &around, None) {
             Ok(role) => {

@@ -3,12 +3,12 @@
 use super::files::FileUse;
 use super::known_values::loop_variable;
 use super::walk::{PlayScope, SearchPath, Walk, folder, folders, missing, with_folders};
-use crate::error::Diagnostic;
 use crate::graph::check::{has_template, may_have_defaults, mistakes, refused_unless_omitted};
 use crate::playbook::{Item, Task, known_module, library, short_name, unknown_module};
-use crate::source::{Place, Source};
-use crate::yaml::Node;
-use modules::args::FromValue;
+use language::diagnostic::Diagnostic;
+use language::source::{Place, Source};
+use language::yaml::Node;
+use modules::shared_arguments::FromValue;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -206,11 +206,7 @@ impl Walk<'_> {
         }
         // The arguments of a script follow its name.
         let file_name = |text: String| {
-            if module == "script" {
-                modules::host::command::words(&text).ok().and_then(|words| words.into_iter().next())
-            } else {
-                Some(text)
-            }
+            if module == "script" { host::command::words(&text).ok().and_then(|words| words.into_iter().next()) } else { Some(text) }
         };
         let text = with_folders(written.as_str().unwrap_or_default(), ground, stage);
         let Some(name) = file_name(text).filter(|name| !name.is_empty() && !name.contains("://")) else { return };
@@ -223,7 +219,7 @@ impl Walk<'_> {
         }
         let dirs = folders(ground, stage, "files");
         if !may_exist_at_run_time(&name, stage) && !dirs.iter().any(|dir| dir.join(&name).exists()) {
-            let shown = Node::new(written.place().clone(), crate::yaml::Data::Str(name.into()));
+            let shown = Node::new(written.place().clone(), language::yaml::Data::Str(name.into()));
             self.error(missing("file", &shown, &dirs));
         }
     }

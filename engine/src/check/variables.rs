@@ -1,13 +1,13 @@
 //! Finds variables that are used but not defined anywhere.
 
-use crate::error::Diagnostic;
 use crate::inventory::Inventory;
 use crate::playbook::{Role, Vars};
-use crate::plugins::Kind;
-use crate::source::Place;
-use crate::template::{Templates, missing};
 use crate::vars::MAGIC;
-use crate::yaml::{Data, Node};
+use language::diagnostic::Diagnostic;
+use language::plugins::Kind;
+use language::source::Place;
+use language::template::{Templates, missing};
+use language::yaml::{Data, Node};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Names that are defined in every template.

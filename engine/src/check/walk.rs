@@ -6,12 +6,12 @@ use super::files::{FileUse, runs_on_controller};
 use super::tasks::argument;
 use super::variables::VariableNames;
 use super::{Finding, Severity, is_role};
-use crate::error::Diagnostic;
 use crate::graph::check::{has_template, readable_variables};
 use crate::playbook::{Item, Keywords, Loader, Play, PlayItem, Role, Task, Vars, playbook_file, search, short_name};
-use crate::source::Place;
-use crate::template::Templates;
-use crate::yaml::Node;
+use language::diagnostic::Diagnostic;
+use language::source::Place;
+use language::template::Templates;
+use language::yaml::Node;
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -479,8 +479,8 @@ pub(super) fn folders(ground: &SearchPath, stage: &PlayScope, kind: &str) -> Vec
 pub(super) fn missing(what: &str, node: &Node, dirs: &[PathBuf]) -> Diagnostic {
     let name = node.as_str().unwrap_or_default();
     let error = Diagnostic::input(format!("the {what} `{name}` does not exist")).at(node.place());
-    let near = dirs.iter().find_map(|dir| crate::source::near(&dir.join(name)));
-    let error = error.note(format!("looked in {}", crate::source::listed(dirs)));
+    let near = dirs.iter().find_map(|dir| language::files::near(&dir.join(name)));
+    let error = error.note(format!("looked in {}", language::files::listed(dirs)));
     near.into_iter().fold(error, |error, near| error.hint(format!("did you mean `{near}`?")))
 }
 

@@ -8,7 +8,6 @@ use super::saved::{self, ReviewedPlan};
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions, TargetOptions};
 use super::setup::session::{Session, runtime};
 use crate::apply::{HostExit, Prune, Run};
-use crate::error::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_STALE, EXIT_UNREACHABLE, Kind};
 use crate::event::{Observer, Observers};
 use crate::plan::Recorder;
 use crate::plan::compare::{Deviation, Guard};
@@ -18,15 +17,15 @@ use crate::plan::unreported::Unreported;
 use crate::report::live::Live;
 use crate::report::output::{print, tell};
 use crate::report::paint::Paint;
-use crate::report::plan::html;
 use crate::report::plan::html::{Timed, Timeline};
 use crate::report::plan::text::Style;
-use crate::report::plan::{settled, text};
+use crate::report::plan::{html, settled, text};
 use crate::report::resume_hint;
 use crate::report::terminal::Terminal;
-use crate::source::place;
-use crate::source::trust::doubt;
 use indexmap::IndexMap;
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_STALE, EXIT_UNREACHABLE, Kind};
+use language::files::checkout;
+use language::files::trust::doubt;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -244,7 +243,7 @@ impl Apply {
         // the outcome.
         let applied_by = Some(crate::remote::somebody());
         let used = Saved { applied: Some(crate::plan::saved::now()), applied_by, digest: None, ..saved };
-        used.write_with(&place::typed(path), &extras).map_err(|e| vec![*e])?;
+        used.write_with(&checkout::typed(path), &extras).map_err(|e| vec![*e])?;
         let unreported = extras.unreported.as_deref().map(|unreported| used.unreported_here(unreported));
         let done = self.change(&session, Some(Reviewed { plan, unreported, is_interactive: false }), &stale);
         let whole = match &done {
@@ -253,7 +252,7 @@ impl Apply {
             Err(errors) => errors.iter().any(|error| error.kind == Kind::Applied),
         };
         if whole {
-            used.write_with(&place::typed(path), &Extras { whole: true, ..extras }).map_err(|e| vec![*e])?;
+            used.write_with(&checkout::typed(path), &Extras { whole: true, ..extras }).map_err(|e| vec![*e])?;
         }
         done
     }
@@ -449,6 +448,6 @@ fn report(path: &Path, session: &Session, plan: &crate::plan::Plan, timeline: Ti
         crate::plan::saved::now()
     );
     let page = html::Page { plan, about, graph: super::graph::small(session), timeline: Some(timeline) }.render();
-    crate::source::written::private(&place::typed(path), page.as_bytes())
+    language::files::write::private(&checkout::typed(path), page.as_bytes())
         .map_err(|e| vec![Diagnostic::new(Kind::System, format!("cannot write the report `{}`", path.display())).note(e.to_string())])
 }

@@ -5,10 +5,9 @@ pub(super) mod enroll;
 
 use super::exit::Done;
 use super::setup::session::runtime;
-use crate::error::EXIT_DONE;
-use crate::report::output::print;
-use crate::report::output::tell;
+use crate::report::output::{print, tell};
 use crate::transport::bus::{BusAddress, BusFolder, Reach, WorkerOptions, checked_name, permissions, serve};
+use language::diagnostic::EXIT_DONE;
 use std::path::PathBuf;
 
 /// Run a worker that connects to hosts on behalf of controllers.

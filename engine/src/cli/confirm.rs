@@ -1,6 +1,5 @@
 //! Confirmation prompts shown during an apply.
 
-use crate::error::{Diagnostic, Kind};
 use crate::plan::compare::Confirm;
 use crate::plan::unreported::Unreported;
 use crate::plan::{Plan, PlannedPlay, PlannedTask};
@@ -10,6 +9,7 @@ use crate::report::paint::Paint;
 use crate::report::plan::{text, unreported};
 use crate::report::terminal::{self, Terminal};
 use crate::vars::lock;
+use language::diagnostic::{Diagnostic, Kind};
 use std::io::IsTerminal;
 use std::sync::{Arc, Mutex};
 

@@ -1,13 +1,13 @@
 //! Error reporting and exit codes for commands.
 
-use crate::error::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INPUT, EXIT_STALE, EXIT_UNREACHABLE, Kind};
 use crate::report::output::{print, tell};
 use crate::report::paint::Paint;
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INPUT, EXIT_STALE, EXIT_UNREACHABLE, Kind};
 use std::process::ExitCode;
 
 /// Prints errors to stderr.
 pub(super) fn complain(errors: &[Diagnostic]) {
-    tell(&crate::error::render_all(errors, Paint::stderr().colour));
+    tell(&language::diagnostic::render_all(errors, Paint::stderr().colour));
 }
 
 /// Returns an error if writing to stdout has failed, so that the output is incomplete.

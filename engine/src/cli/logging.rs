@@ -3,8 +3,8 @@
 //! Events may name hosts, users, modules, source locations and servers. They must never contain arguments, variables, results, command
 //! lines, or the path or query of a URL, because any of those can be a secret.
 
-use crate::error::Diagnostic;
 use crate::report::output::tell_painted;
+use language::diagnostic::Diagnostic;
 use std::io;
 use tracing::Metadata;
 use tracing_subscriber::filter::{EnvFilter, filter_fn};

@@ -21,13 +21,12 @@ use inspection::{check, facts, graph, inventory, schema};
 
 use records::{drift, history, project};
 
-use crate::error::{Diagnostic, EXIT_DONE, EXIT_INPUT, Kind};
 use crate::report::output::print;
 use crate::transport::bus::Reach;
-use ansible::adhoc;
-use ansible::program_name;
+use ansible::{adhoc, program_name};
 use clap::{CommandFactory, Parser, Subcommand};
 use exit::{code_of, complain, explained, unprinted};
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT, Kind};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -119,7 +118,7 @@ fn is_agent_for_controller() -> bool {
     arguments.next().is_some_and(|first| first == "agent") && !arguments.any(|argument| argument.as_encoded_bytes().starts_with(b"--bus"))
 }
 
-/// Runs the program. The exit codes are defined in [`crate::error`].
+/// Runs the program. The exit codes are defined in [`language::diagnostic`].
 pub fn main() -> ExitCode {
     if !is_agent_for_controller()
         && let Err(error) = logging::start()

@@ -4,13 +4,13 @@
 mod markdown;
 
 use super::exit::Done;
-use crate::error::{Diagnostic, EXIT_DONE};
 use crate::playbook::controller_actions::{Action, documented};
 use crate::playbook::{action_arguments, controller_actions};
 use crate::report::output::print;
-use ::modules::args::Argument;
 use ::modules::module::Module;
 use ::modules::registry::{MODULES, find};
+use language::diagnostic::{Diagnostic, EXIT_DONE};
+use modules::shared_arguments::Argument;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
@@ -130,7 +130,7 @@ fn write(folder: &Path, named: &[Known], format: Format) -> Done {
         pages.push((folder.join("README.md"), index));
     }
     for (path, text) in &pages {
-        crate::source::written::shared(path, text.as_bytes()).map_err(|why| failed(path, why))?;
+        language::files::write::shared(path, text.as_bytes()).map_err(|why| failed(path, why))?;
     }
     Ok(EXIT_DONE)
 }

@@ -5,17 +5,16 @@ use super::exit::Done;
 use super::plan::{ShowOptions, observed};
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions, VaultOptions};
 use super::setup::session::{Session, runtime};
-use crate::error::{Diagnostic, EXIT_DONE, Kind};
 use crate::plan::compare::{Comparison, Deviation};
 use crate::plan::fingerprint::Fingerprinter;
 use crate::plan::saved::{Command, Extra, Extras, FORMAT, Saved, VERSION};
 use crate::plan::staleness;
 use crate::report::output::{print, tell};
 use crate::report::paint::Paint;
-use crate::source::inputs;
-use crate::source::place;
-use crate::source::project::Project;
-use crate::vault::Vault;
+use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
+use language::files::project::Project;
+use language::files::{checkout, inputs};
+use language::vault::Vault;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -70,7 +69,7 @@ pub(super) fn random_key() -> Result<String, Vec<Diagnostic>> {
 
 /// Returns the path of the root of this clone of the project.
 fn here() -> String {
-    place::root().display().to_string()
+    checkout::root().display().to_string()
 }
 
 /// Wraps a plan for saving, with its command line, its key and the inputs read so far.
@@ -108,9 +107,9 @@ pub(super) fn command(
     sealer: Option<&Fingerprinter>,
 ) -> Result<Command, Vec<Diagnostic>> {
     let current = std::env::current_dir().unwrap_or_default();
-    let folder = current.strip_prefix(place::root()).ok().filter(|folder| !folder.as_os_str().is_empty());
+    let folder = current.strip_prefix(checkout::root()).ok().filter(|folder| !folder.as_os_str().is_empty());
     let lasting = |source: &String| {
-        if Path::new(source).is_absolute() { place::short(Path::new(source)).display().to_string() } else { source.clone() }
+        if Path::new(source).is_absolute() { checkout::short(Path::new(source)).display().to_string() } else { source.clone() }
     };
     Ok(Command {
         root: Some(here()),
@@ -118,7 +117,7 @@ pub(super) fn command(
         inventory: session.sources.iter().map(lasting).collect(),
         limit: hosts.limit.clone(),
         project: session.project().map(str::to_owned),
-        playbooks: session.playbooks.iter().map(|path| place::short(path)).collect(),
+        playbooks: session.playbooks.iter().map(|path| checkout::short(path)).collect(),
         tags: playbook.tags.clone(),
         skip_tags: playbook.skip_tags.clone(),
         start_at_task: playbook.start_at_task.clone(),
@@ -143,7 +142,7 @@ pub(super) fn tell_outside(command: &Command) {
     let all = command.inventory.iter().map(PathBuf::from).chain(command.playbooks.iter().cloned()).chain(extra);
     let outside: Vec<PathBuf> = all.filter(|path| path.is_absolute()).collect();
     if !outside.is_empty() {
-        let summary = format!("the plan can only be applied where there is {}, too", crate::source::listed(&outside));
+        let summary = format!("the plan can only be applied where there is {}, too", language::files::listed(&outside));
         let warning = Diagnostic::input(summary).note("what lies outside of the project comes along with none of its clones");
         tell(&warning.render_warning(Paint::stderr().colour));
     }
@@ -153,7 +152,7 @@ pub(super) fn tell_outside(command: &Command) {
 /// their names and a keyed fingerprint.
 fn extra(option: &str, sealer: Option<&Fingerprinter>) -> Result<Extra, Vec<Diagnostic>> {
     if let Some(file) = option.strip_prefix('@') {
-        return Ok(Extra::File { file: format!("@{}", place::short(Path::new(file)).display()) });
+        return Ok(Extra::File { file: format!("@{}", checkout::short(Path::new(file)).display()) });
     }
     let names = crate::vars::extra_vars(option, &Vault::new(Vec::new())).map_err(|e| vec![*e])?;
     Ok(Extra::Sealed { names: names.into_keys().collect(), seal: sealer.map(|sealer| sealer.secret(option.into())).unwrap_or_default() })
@@ -188,7 +187,7 @@ pub(super) fn review(
     }
     // Include the content in the key, so that an edited plan counts as a different plan.
     let key = format!("{} {}", saved.key, serde_json::to_string(&saved.plan).unwrap_or_default());
-    let reviewed = crate::apply::Reviewed { path: path.to_owned(), key };
+    let reviewed = crate::apply::ReviewedPlan { path: path.to_owned(), key };
     if let Some(when) = saved.applied.as_ref().filter(|_| !resumes) {
         return Err(vec![reviewed.applied_before(when, saved.applied_by.as_deref().unwrap_or_default(), extras.whole)]);
     }
@@ -265,9 +264,9 @@ fn enter_plan_directory(path: &Path, command: &Command) {
     let folder = command.folder.clone().unwrap_or_default();
     let current = std::env::current_dir().unwrap_or_default();
     let beside = current.join(path).parent().map(Path::to_path_buf).unwrap_or_default();
-    let roots = [&current, &beside].into_iter().flat_map(|from| [place::repository(from).map(Path::to_path_buf), Some(from.clone())]);
+    let roots = [&current, &beside].into_iter().flat_map(|from| [checkout::repository(from).map(Path::to_path_buf), Some(from.clone())]);
     if let Some(base) = roots.flatten().map(|root| root.join(&folder)).find(|base| base.join(playbook).exists()) {
-        place::go_to(&base);
+        checkout::go_to(&base);
     }
 }
 
@@ -284,7 +283,7 @@ pub(super) fn tell_deviations(host: &str, found: &[Deviation], summary: &str) {
         error = error.note(told);
     }
     let error = error.hint("plan again, and have it reviewed");
-    tell(&crate::error::render_all(&[error], Paint::stderr().colour));
+    tell(&language::diagnostic::render_all(&[error], Paint::stderr().colour));
 }
 
 /// Rebuilds the options of a saved plan. Login and vault options may be overridden. Fails on
@@ -309,7 +308,7 @@ fn options(
         return Err(vec![error.hint("the plan holds what it was made with; plan again to change it")]);
     }
     check_extra_vars(command, &playbook.extra_vars, sealer)?;
-    let typed = |file: &String| place::typed(Path::new(file)).display().to_string();
+    let typed = |file: &String| checkout::typed(Path::new(file)).display().to_string();
     let vault = VaultOptions { password_files: hosts.vault.password_files.iter().map(typed).collect(), ..hosts.vault.clone() };
     let hosts = InventoryOptions { inventory: command.inventory.clone(), limit: command.limit.clone(), vault, ..hosts.clone() };
     let mut inline = playbook.extra_vars.iter().filter(|option| !option.starts_with('@'));
@@ -336,8 +335,8 @@ fn options(
         become_method: connection.become_method.clone().or_else(|| command.become_method.clone()),
         connection: connection.connection.clone().or_else(|| command.connection.clone()),
         private_key: connection.private_key.as_ref().map(typed),
-        connection_password_file: connection.connection_password_file.as_deref().map(place::typed),
-        become_password_file: connection.become_password_file.as_deref().map(place::typed),
+        connection_password_file: connection.connection_password_file.as_deref().map(checkout::typed),
+        become_password_file: connection.become_password_file.as_deref().map(checkout::typed),
         ..connection.clone()
     };
     Ok((hosts, playbook, connection))

@@ -6,11 +6,11 @@ mod takeover;
 
 use super::exit::Done;
 use super::setup::session::runtime;
-use crate::error::{Diagnostic, EXIT_DONE, EXIT_INPUT, EXIT_STALE, EXIT_UNREACHABLE, Kind};
 use crate::report::output::tell;
 use crate::transport::bus::{BusAddress, BusFolder};
 use figures::Figures;
 use jobs::{Job, Work};
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT, EXIT_STALE, EXIT_UNREACHABLE, Kind};
 use serde_json::Value as Json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -187,14 +187,17 @@ impl Server {
             Ok(child) => child,
             Err(error) => {
                 tell(&format!("{job}: cannot begin: {error}\n"));
-                return (crate::error::EXIT_FAILED, None);
+                return (language::diagnostic::EXIT_FAILED, None);
             }
         };
         let (out, err) = (child.stdout.take(), child.stderr.take());
         let (printed, _, status) =
             tokio::join!(lines(out, |line| said(job, line, !counts)), lines(err, |line| said(job, line, true)), child.wait());
-        let code =
-            status.ok().and_then(|status| status.code()).and_then(|code| u8::try_from(code).ok()).unwrap_or(crate::error::EXIT_FAILED);
+        let code = status
+            .ok()
+            .and_then(|status| status.code())
+            .and_then(|code| u8::try_from(code).ok())
+            .unwrap_or(language::diagnostic::EXIT_FAILED);
         let drifted = counts.then(|| drifted(&printed));
         for (host, count) in drifted.iter().flatten() {
             tell(&format!("{job}: {count} resource{} of {host} drifted\n", if *count == 1 { "" } else { "s" }));

@@ -6,15 +6,14 @@ use super::plan::{code, observed};
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions};
 use super::setup::session::{Session, runtime};
 use crate::apply::{Disturbed, Prune, Run};
-use crate::error::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED};
 use crate::event::{Observer, Observers};
 use crate::plan::{Plan, Recorder};
 use crate::report::live::Live;
-use crate::report::output::print;
-use crate::report::output::tell;
+use crate::report::output::{print, tell};
 use crate::report::paint::Paint;
 use crate::report::plan::text;
 use crate::report::terminal::Terminal;
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED};
 use std::path::PathBuf;
 use std::sync::Arc;
 

@@ -13,10 +13,10 @@ use super::exit::Done;
 use super::setup::config::Config;
 use super::setup::options::VaultOptions;
 use super::setup::passwords::ask;
-use crate::error::{Diagnostic, Kind, Result};
 use crate::report::output::print_bytes;
-use crate::source::{Place, Source};
-use crate::vault::{DEFAULT_ID, Secret, Vault as Secrets};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::source::{Place, Source};
+use language::vault::{DEFAULT_ID, Secret, Vault as Secrets};
 use std::io::{Read, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -141,7 +141,7 @@ fn read(path: &Path) -> Result<Vec<u8>> {
 /// error messages. Fails if the file is not encrypted.
 fn encrypted(path: &Path) -> Result<(String, Place)> {
     let bytes = read(path)?;
-    if !crate::vault::is_encrypted(&bytes) {
+    if !language::vault::is_encrypted(&bytes) {
         return Err(Box::new(Diagnostic::input(format!("`{}` is not encrypted", path.display()))));
     }
     let source = Source::new(path, String::from_utf8_lossy(&bytes));
@@ -175,7 +175,7 @@ fn replace(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     let mut file = tempfile::NamedTempFile::new_in(folder)?;
     file.write_all(bytes)?;
     if let Ok(before) = std::fs::metadata(&path)
-        && crate::vault::is_encrypted(bytes)
+        && language::vault::is_encrypted(bytes)
     {
         file.as_file().set_permissions(std::fs::Permissions::from_mode(before.permissions().mode() & 0o7777))?;
     }

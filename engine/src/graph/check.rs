@@ -1,15 +1,14 @@
 //! Static checks of a task that need no host: template syntax, argument names and literal values.
 
-use crate::error::Diagnostic;
-use crate::playbook::controller_actions;
 use crate::playbook::controller_actions::{Action, FREE, META};
-use crate::playbook::{Loop, Task, Vars, is_task_keyword, known_module, short_name};
-use crate::source::Place;
-use crate::template::Templates;
-use crate::yaml::{Data, Node};
-use modules::args::{Argument, ArgumentError, refuse_other_words, refuse_unknown};
+use crate::playbook::{Loop, Task, Vars, controller_actions, is_task_keyword, known_module, short_name};
+use language::diagnostic::Diagnostic;
+use language::source::Place;
+use language::template::Templates;
+use language::yaml::{Data, Node};
 use modules::module::Module;
-use modules::value::{Map, Value};
+use modules::shared_arguments::{Argument, ArgumentError, refuse_other_words, refuse_unknown};
+use protocol::value::{Map, Value};
 
 /// Modules whose arguments the controller completes later, so only the names can be checked now.
 const CONTROLLER_COMPLETED_MODULES: [&str; 4] = ["copy", "unarchive", "script", "binary"];
@@ -121,7 +120,7 @@ fn action_argument_error(task: &Task, action: &Action, defaults: bool) -> Option
     let (name, known) = (action.name, action.arguments);
     let unknown = task.action.args.iter().find(|(k, _)| !known.is_empty() && !known.contains(&k.as_str()));
     if let Some((wrong, _)) = unknown {
-        let near = modules::args::nearest(wrong, known.iter().copied()).map(|near| format!("did you mean `{near}`?"));
+        let near = modules::shared_arguments::nearest(wrong, known.iter().copied()).map(|near| format!("did you mean `{near}`?"));
         let hint = near.or_else(|| Some(format!("it takes: {}", known.join(", "))));
         return Some(ArgumentError {
             argument: Some(wrong.clone()),
@@ -132,7 +131,7 @@ fn action_argument_error(task: &Task, action: &Action, defaults: bool) -> Option
     }
     let written = task.action.free_form.as_ref().filter(|node| name == "meta" && !has_template(node)).map(|node| node.raw().to_string());
     if let Some(wrong) = written.as_deref().map(str::trim).filter(|text| !META.contains(text)) {
-        let near = modules::args::nearest(wrong, META).map(|near| format!("did you mean `{near}`?"));
+        let near = modules::shared_arguments::nearest(wrong, META).map(|near| format!("did you mean `{near}`?"));
         return Some(ArgumentError {
             argument: None,
             message: format!("`meta` knows no `{wrong}`"),

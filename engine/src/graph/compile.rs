@@ -9,13 +9,13 @@ mod unknown_tags;
 
 use super::tags::Selection;
 use super::{Context, Found, Part, Section, Step, StepKind};
-use crate::error::{Diagnostic, Result};
 use crate::playbook::{Action, Block, Item, Keywords, Loader, Task, Vars, library};
-use crate::source::Place;
-use crate::template::Templates;
 use crate::vars::{Fleet, HostScope, PlayInstance};
-use crate::yaml::Node;
-use modules::value::Value;
+use language::diagnostic::{Diagnostic, Result};
+use language::source::Place;
+use language::template::Templates;
+use language::yaml::Node;
+use protocol::value::Value;
 use std::collections::HashMap;
 use std::mem::take;
 use std::path::{Path, PathBuf};
@@ -213,7 +213,7 @@ impl<'a> Unfold<'a> {
     }
 
     /// Returns the variables of the run, the play and `context`, without those of any host.
-    fn scope(&self, context: &Context) -> Arc<dyn crate::template::Scope> {
+    fn scope(&self, context: &Context) -> Arc<dyn language::template::Scope> {
         HostScope::of_run(self.fleet).in_play(self.play.clone()).in_context(Arc::new(context.clone())).shared()
     }
 

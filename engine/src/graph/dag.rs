@@ -3,11 +3,11 @@
 use super::dependencies::Needs;
 use super::{Step, StepKind};
 use crate::playbook::controller_actions::{self, Trait};
-use modules::fast::IndexMap;
 use modules::module::Effects;
 use petgraph::Direction;
 use petgraph::stable_graph::{NodeIndex, StableDiGraph};
 use petgraph::visit::EdgeRef;
+use protocol::hash_map::IndexMap;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

@@ -10,15 +10,15 @@ use super::Step;
 use crate::inventory::{LOCAL_NAMES, PlaybookVars, Var};
 use crate::playbook::controller_actions::{self, Trait};
 use crate::playbook::{Vars, search};
-use crate::template::Binding;
 use crate::vars::{Fleet, OF_OTHERS, PlayInstance, RoleInstance, read};
-use crate::yaml::{Data, Node};
+use language::template::Binding;
+use language::yaml::{Data, Node};
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-// The old name of this type, kept for external users.
-pub use self::Dependencies as Outlook;
+#[doc(hidden)]
+pub use crate::compat::graph_dependencies::*;
 
 /// Identifiers that let a template read variables by computed name.
 const DYNAMIC_VARIABLE_WORDS: [&str; 2] = ["vars", "varnames"];
@@ -268,15 +268,6 @@ fn words_in(text: &str, words: &mut HashSet<Box<str>>) {
 fn files_below(folder: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
     entries.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] }).collect()
-}
-
-/// A method kept under its 0.1.0 name for external users.
-#[doc(hidden)]
-impl Fleet {
-    /// Returns `Dependencies::of` this fleet.
-    pub fn outlook(&self) -> Arc<Dependencies> {
-        Arc::new(Dependencies::of(self))
-    }
 }
 
 #[cfg(test)]

@@ -11,8 +11,8 @@ use petgraph::stable_graph::{NodeIndex, StableDiGraph};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
 
-// The old name of this type, kept for external users.
-pub use self::Continuation as Way;
+#[doc(hidden)]
+pub use crate::compat::graph_scheduler::*;
 
 /// The result of a node: an optional modification of the graph after it. Added nodes must wait for
 /// this node, directly or indirectly. Its existing successors may be made to wait for the new

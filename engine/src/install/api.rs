@@ -2,12 +2,11 @@
 
 pub mod roles;
 
-use super::servers::JsonResponse;
-use super::servers::{Server, escaped};
+use super::servers::{JsonResponse, Server, escaped};
 use super::version;
-use crate::error::{Diagnostic, Kind, Result};
 use data_encoding::HEXLOWER;
-use modules::host::web::{Request, joined};
+use host::clients::http::{Request, joined};
+use language::diagnostic::{Diagnostic, Kind, Result};
 use semver::Version;
 use serde_json::Value as Json;
 use sha2::{Digest, Sha256};

@@ -4,9 +4,9 @@
 //! cannot escape the target directory, links are created last and must point inside it, devices are
 //! rejected, and unpacking stops at [`UNPACKED`] bytes.
 
-use crate::error::{Diagnostic, Result};
 use data_encoding::HEXLOWER;
-use modules::bulk::LargeContent;
+use host::files::content::large_content::LargeContent;
+use language::diagnostic::{Diagnostic, Result};
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fs::{File, Permissions};

@@ -2,7 +2,7 @@
 
 use super::archive;
 use data_encoding::HEXLOWER;
-use modules::bulk::LargeContent;
+use host::files::content::large_content::LargeContent;
 use sha2::{Digest, Sha256};
 use std::fs::File;
 use std::io::Write;

@@ -4,10 +4,10 @@
 use super::archive::{self, PACKED, files_below};
 use super::manifest;
 use super::servers::Server;
-use crate::error::{Diagnostic, Kind, Result};
-use crate::source::output;
-use modules::bulk::LargeContent;
-use modules::host::web::{Request, without_password};
+use host::clients::http::{Request, without_password};
+use host::files::content::large_content::LargeContent;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::files::output;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -47,7 +47,7 @@ pub fn download(url: &str, server: &Server) -> Result<LargeContent> {
 /// # Errors
 /// Fails if the file cannot be read or is too large.
 pub fn file(path: &Path) -> Result<LargeContent> {
-    let failed = |error: &std::io::Error| crate::source::unreadable(path, error);
+    let failed = |error: &std::io::Error| language::files::unreadable(path, error);
     let file = std::fs::File::open(path).map_err(|error| failed(&error))?;
     let length = file.metadata().map_err(|error| failed(&error))?.len();
     if length > PACKED {
@@ -61,7 +61,7 @@ pub fn file(path: &Path) -> Result<LargeContent> {
 /// # Errors
 /// Fails if a file cannot be read.
 pub fn role_folder(folder: &Path) -> Result<LargeContent> {
-    let files = files_below(folder, &|_| false).map_err(|error| crate::source::unreadable(folder, &error))?;
+    let files = files_below(folder, &|_| false).map_err(|error| language::files::unreadable(folder, &error))?;
     archive::pack(&files, &[]).map(LargeContent::from)
 }
 
@@ -82,7 +82,7 @@ pub fn collection_folder(folder: &Path, only_below: bool) -> Result<Vec<LargeCon
     if let Some(packed) = if only_below { None } else { one(folder)? } {
         return Ok(vec![packed]);
     }
-    let entries = std::fs::read_dir(folder).map_err(|error| crate::source::unreadable(folder, &error))?;
+    let entries = std::fs::read_dir(folder).map_err(|error| language::files::unreadable(folder, &error))?;
     let mut below: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).filter(|path| path.is_dir()).collect();
     below.sort();
     let packed: Vec<LargeContent> = below.iter().map(|folder| one(folder)).collect::<Result<Vec<_>>>()?.into_iter().flatten().collect();

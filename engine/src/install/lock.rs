@@ -4,7 +4,7 @@
 use super::package::Package;
 use super::requirements::{Kind, Origin, Requirement};
 use super::version::{self, Range};
-use crate::error::{Diagnostic, Result};
+use language::diagnostic::{Diagnostic, Result};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -99,7 +99,7 @@ impl Locked {
             Origin::Galaxy(..) => wanted.range().is_ok_and(|range| self.lies_in(&range, previews)),
             _ => {
                 let version = if wanted.kind == Kind::Role { &self.version } else { &self.reference };
-                self.source == modules::host::web::without_password(&source) && wanted.version == *version
+                self.source == host::clients::http::without_password(&source) && wanted.version == *version
             }
         }
     }
@@ -121,7 +121,7 @@ impl Lock {
         let text = match std::fs::read_to_string(path) {
             Ok(text) => text,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(crate::source::unreadable(path, &error)),
+            Err(error) => return Err(language::files::unreadable(path, &error)),
         };
         let lock: Lock = serde_yaml::from_str(&text).map_err(|error| {
             let diagnostic = Diagnostic::input(format!("`{}` cannot be read as a lock file", path.display())).note(error.to_string());
@@ -151,7 +151,7 @@ impl Lock {
         if std::fs::read_to_string(path).is_ok_and(|old| old == text) {
             return Ok(());
         }
-        crate::source::written::shared(path, text.as_bytes())
+        language::files::write::shared(path, text.as_bytes())
             .map_err(|error| Box::new(Diagnostic::input(format!("`{}` cannot be written: {error}", path.display()))))
     }
 

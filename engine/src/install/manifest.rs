@@ -2,9 +2,9 @@
 //! in source directories.
 
 use super::archive::{self, Entry, Tree, files_below};
-use crate::error::{Diagnostic, Kind, Result};
 use data_encoding::HEXLOWER;
-use modules::protocol::wildcard;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::wildcard;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 use sha2::{Digest, Sha256};
@@ -155,7 +155,7 @@ pub fn source(folder: &Path) -> Result<Option<Collection>> {
     let Some(path) = ["galaxy.yml", "galaxy.yaml"].iter().map(|name| folder.join(name)).find(|path| path.is_file()) else {
         return Ok(None);
     };
-    let text = std::fs::read_to_string(&path).map_err(|error| crate::source::unreadable(&path, &error))?;
+    let text = std::fs::read_to_string(&path).map_err(|error| language::files::unreadable(&path, &error))?;
     let info: Collection = serde_yaml::from_str(&text).map_err(|error| {
         Box::new(Diagnostic::input(format!("`{}` does not say what the collection is", path.display())).note(error.to_string()))
     })?;
@@ -297,7 +297,7 @@ impl SignaturePolicy {
         let mut command = std::process::Command::new("gpg");
         command.args(["--batch", "--status-fd=1", "--no-default-keyring", "--keyring"]).arg(&self.keyring);
         command.arg("--verify").arg(at("signature")).arg(at("manifest")).stdin(std::process::Stdio::null());
-        let output = crate::source::output::of(&mut command, "gpg").map_err(failed)?;
+        let output = language::files::output::of(&mut command, "gpg").map_err(failed)?;
         let said = String::from_utf8_lossy(&output.stdout).into_owned();
         let status: Vec<&str> = said.lines().filter_map(|line| line.strip_prefix("[GNUPG:] ")?.split(' ').next()).collect();
         let faults = [

@@ -7,9 +7,9 @@ use super::fetch;
 use super::lock::{self, Locked};
 use super::manifest::{self, Collection};
 use super::requirements::{self, Kind, Origin, Requirement};
-use crate::error::{Diagnostic, Result};
-use modules::bulk::LargeContent;
-use modules::host::web::without_password;
+use host::clients::http::without_password;
+use host::files::content::large_content::LargeContent;
+use language::diagnostic::{Diagnostic, Result};
 use std::sync::Arc;
 
 /// An archive that has been fully read and indexed.
@@ -192,6 +192,6 @@ pub fn again(kind: Kind, locked: &Locked, wanted: &[Requirement]) -> Requirement
         origin,
         signatures: Vec::new(),
         asked_by: "the lock file".into(),
-        place: crate::source::Place::nowhere("lock file"),
+        place: language::source::Place::nowhere("lock file"),
     }
 }

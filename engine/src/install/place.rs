@@ -4,7 +4,7 @@ use super::archive::{ROLE_INFO, Tree};
 use super::lock::Locked;
 use super::package::Package;
 use super::requirements::Kind;
-use crate::error::{Diagnostic, Result};
+use language::diagnostic::{Diagnostic, Result};
 use rustix::fs::{Access, CWD, RenameFlags};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -86,7 +86,7 @@ impl Places {
         };
         let target = folders.iter().find(can_write).ok_or_else(|| {
             let error =
-                Diagnostic::input(format!("none of the folders of {}s can be written: {}", kind.word(), crate::source::listed(folders)));
+                Diagnostic::input(format!("none of the folders of {}s can be written: {}", kind.word(), language::files::listed(folders)));
             let option = if kind == Kind::Role { "--roles-path" } else { "--collections-path" };
             Box::new(error.hint(format!("name another with `{option}`, or in `ansible.cfg`")))
         })?;
@@ -237,7 +237,7 @@ pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
 /// Returns the current UTC time as readable text, to the second.
 fn now() -> String {
     let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-    let stamp = modules::host::Moment::at(since, 0).stamp();
+    let stamp = host::Moment::at(since, 0).stamp();
     format!("{} UTC", stamp.split('.').next().unwrap_or_default())
 }
 

@@ -1,9 +1,10 @@
 //! Parses `requirements.yml` in every form that Ansible documents.
 
 use super::version::Range;
-use crate::error::{Diagnostic, Result};
-use crate::source::{Place, Source, unreadable};
-use crate::yaml::{self, Data, Node};
+use language::diagnostic::{Diagnostic, Result};
+use language::files::unreadable;
+use language::source::{Place, Source};
+use language::yaml::{self, Data, Node};
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
@@ -99,7 +100,7 @@ impl Requirement {
         let named = self.name.clone();
         named.unwrap_or_else(|| match &self.origin {
             Origin::Galaxy(_, name) => name.clone(),
-            Origin::Git(url, _) | Origin::Mercurial(url) | Origin::Url(url) => modules::host::web::without_password(url),
+            Origin::Git(url, _) | Origin::Mercurial(url) | Origin::Url(url) => host::clients::http::without_password(url),
             Origin::File(path) | Origin::Folder(path) | Origin::Subfolders(path) => path.display().to_string(),
         })
     }

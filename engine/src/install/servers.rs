@@ -1,8 +1,8 @@
 //! Galaxy server configuration, from `ansible.cfg`, the environment and options, and HTTP requests
 //! to those servers.
 
-use crate::error::{Diagnostic, Kind, Result};
-use modules::host::web::{self, Request, Response, Trouble, same_place, without_password};
+use host::clients::http::{self, Request, Response, Trouble, same_place, without_password};
+use language::diagnostic::{Diagnostic, Kind, Result};
 use serde_json::Value as Json;
 use std::fmt;
 use std::path::Path;
@@ -228,8 +228,8 @@ impl Server {
     pub(super) fn send_with_retries(&self, request: &Request) -> Result<Response, String> {
         for tries in 0.. {
             let is_last = tries + 1 >= MAX_ATTEMPTS || request.method != "GET";
-            match web::ask(request) {
-                Ok(answer) => match web::pause_before_retry(&request.method, &answer, tries) {
+            match http::ask(request) {
+                Ok(answer) => match http::pause_before_retry(&request.method, &answer, tries) {
                     Some(pause) => std::thread::sleep(pause),
                     None => return Ok(answer),
                 },
@@ -287,7 +287,7 @@ pub fn escaped(value: &str) -> String {
 pub fn read_anywhere(address: &str, like: &Server) -> Result<Vec<u8>> {
     if let Some(path) = address.strip_prefix("file://").or((!address.contains("://")).then_some(address)) {
         let path = Path::new(path);
-        return std::fs::read(path).map_err(|error| crate::source::unreadable(path, &error));
+        return std::fs::read(path).map_err(|error| language::files::unreadable(path, &error));
     }
     let answer = like.ask(Request { limit: MAX_RESPONSE_BYTES, ..like.request(address)? })?;
     if answer.status == Some(200) { Ok(answer.body.into_vec()) } else { Err(Box::new(like.refusal(address, &answer))) }

@@ -4,7 +4,7 @@ use super::api::{Api, Release};
 use super::lock::Locked;
 use super::version::{self, Range};
 use super::{in_parallel, shown_list};
-use crate::error::{Diagnostic, Result};
+use language::diagnostic::{Diagnostic, Result};
 use semver::Version;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -1,8 +1,8 @@
 //! Builds an inventory as its sources are read. The parsers of all formats write to the builder.
 
 use super::{Group, GroupNames, Host, Inventory, Reading, Var, Vars, host_names, place_of, whole};
-use crate::error::Diagnostic;
-use crate::source::Place;
+use language::diagnostic::Diagnostic;
+use language::source::Place;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -71,7 +71,7 @@ impl InventoryBuilder {
 
     /// Fails if `enable_plugins` does not allow a script or plugin. `names` are the names under
     /// which it may be listed.
-    pub(super) fn may_run(&self, names: &[&str], path: &Path) -> crate::error::Result<()> {
+    pub(super) fn may_run(&self, names: &[&str], path: &Path) -> language::diagnostic::Result<()> {
         let enabled = &self.reading.enabled;
         if enabled.is_empty() || enabled.iter().any(|name| names.contains(&name.as_str())) {
             return Ok(());
@@ -118,7 +118,7 @@ impl InventoryBuilder {
         for name in &names {
             self.host(name, group);
             if let Some(port) = port {
-                let node = crate::yaml::Node::new(place.clone(), crate::yaml::Data::Int(port.into()));
+                let node = language::yaml::Node::new(place.clone(), language::yaml::Data::Int(port.into()));
                 self.host_var(name, "ansible_port", Var::Source(node));
             }
         }

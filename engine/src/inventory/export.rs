@@ -2,10 +2,10 @@
 
 use super::Inventory;
 use super::formats::constructed::scope_of;
-use crate::error::{Diagnostic, Result};
-use crate::template::{Scope, Templates};
-use crate::yaml::{Data, Node};
-use modules::value::Value;
+use language::diagnostic::{Diagnostic, Result};
+use language::template::{Scope, Templates};
+use language::yaml::{Data, Node};
+use protocol::value::Value;
 use serde_json::{Map, Value as Json, json};
 use std::fmt::Write;
 use std::sync::Arc;
@@ -96,7 +96,7 @@ fn rendered_variable(variable: &str, templates: &Templates, scope: &Arc<dyn Scop
     if scope.lookup(variable).is_none() {
         return Ok(None);
     }
-    let place = crate::source::Place::nowhere(variable);
+    let place = language::source::Place::nowhere(variable);
     let value = templates.value(&Node::new(place, Data::Str(format!("{{{{ {variable} }}}}").into())), scope)?;
     Ok(Some(value.reveal().clone()).filter(|value| !matches!(value, Value::Null) && value.as_str() != Some("")))
 }

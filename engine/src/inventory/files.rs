@@ -2,10 +2,10 @@
 //! hosts.
 
 use super::{PlaybookVars, UnreadableVars, Var, Vars};
-use crate::error::{Diagnostic, Result};
-use crate::vault::Vault;
-use crate::yaml;
 use indexmap::IndexMap;
+use language::diagnostic::{Diagnostic, Result};
+use language::vault::Vault;
+use language::yaml;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -144,7 +144,7 @@ fn read_file(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Resu
         return Err(Box::new(
             Diagnostic::input("a file of variables must be a dictionary")
                 .at(root.place())
-                .label(format!("this is {}", crate::error::with_article(root.type_name()))),
+                .label(format!("this is {}", language::diagnostic::with_article(root.type_name()))),
         ));
     };
     Ok(pairs.iter().map(|(key, value)| (key.raw().to_string(), Var::Source(value.clone()))).collect())

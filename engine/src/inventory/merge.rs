@@ -1,10 +1,10 @@
 //! Merges dictionaries across precedence levels, for `hash_behaviour = merge`.
 
 use crate::inventory::{Var, Vars};
-use crate::source::Place;
-use crate::template::Binding;
-use crate::yaml::{Data, Node};
-use modules::value::Value;
+use language::source::Place;
+use language::template::Binding;
+use language::yaml::{Data, Node};
+use protocol::value::Value;
 
 /// Merges `strong` into `weak`. Dictionaries are merged recursively, and other values are replaced.
 pub(crate) fn nodes(weak: &Node, strong: &Node) -> Node {

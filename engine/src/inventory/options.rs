@@ -1,12 +1,12 @@
 //! Reads the options in an inventory plugin's configuration file. An option may be a template, as
 //! in `profile: "{{ lookup('env', 'AWS_PROFILE') }}"`.
 
-use crate::error::{Diagnostic, Result};
 use crate::inventory::Reading;
-use crate::template::{Binding, Condition, Scope, Templates};
-use crate::yaml::{Data, Node};
-use modules::args::FromValue;
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Result};
+use language::template::{Binding, Condition, Scope, Templates};
+use language::yaml::{Data, Node};
+use modules::shared_arguments::FromValue;
+use protocol::value::{Map, Value};
 use services::{Environment, Failure};
 use std::path::PathBuf;
 use std::sync::Arc;

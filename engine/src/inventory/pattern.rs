@@ -1,10 +1,10 @@
 //! Host patterns: <https://docs.ansible.com/ansible/latest/inventory_guide/intro_patterns.html>.
 
 use super::{Inventory, LOCAL_NAMES, host_names};
-use crate::error::{Diagnostic, Result};
-use crate::source::Source;
+use host::formats::python_regex::{Flags, Pattern};
 use indexmap::IndexSet;
-use modules::host::formats::python_regex::{Flags, Pattern};
+use language::diagnostic::{Diagnostic, Result};
+use language::source::Source;
 use std::collections::HashSet;
 
 /// One part of a pattern.

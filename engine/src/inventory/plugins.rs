@@ -19,15 +19,15 @@ use super::builder::InventoryBuilder;
 use super::formats::constructed;
 use super::options::Options;
 use super::{Var, host_names};
-use crate::error::{Diagnostic, Result};
-use crate::yaml::Node;
 use clouds::{aws_ec2, aws_rds, azure_rm, digitalocean, gcp_compute, hcloud, linode, openstack, vultr};
+use host::files::content::large_content::LargeContent;
+use host::{Blobs, Host};
 use indexmap::IndexMap;
+use language::diagnostic::{Diagnostic, Result};
+use language::yaml::Node;
 use machines::{docker_containers, kubernetes, libvirt, proxmox, vmware};
-use modules::bulk::LargeContent;
-use modules::host::{Blobs, Host};
-use modules::protocol::outcome::ModuleError;
-use modules::value::{Map, Value};
+use protocol::outcome::ModuleError;
+use protocol::value::{Map, Value};
 use std::sync::Arc;
 
 /// All plugins.

@@ -2,8 +2,8 @@
 //! `--graph`.
 
 use super::{Group, Inventory, PlaybookVars, Var, Vars};
-use crate::yaml::{Data, Node};
-use modules::value::Value;
+use language::yaml::{Data, Node};
+use protocol::value::Value;
 use serde_json::{Map, Value as Json, json};
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -42,7 +42,7 @@ fn written(node: &Node) -> Value {
             _ => written(inner),
         },
         Data::List(items) => Value::list(items.iter().map(written)),
-        Data::Map(pairs) => pairs.iter().map(|(key, value)| (key.raw(), written(value))).collect::<modules::value::Map>().into(),
+        Data::Map(pairs) => pairs.iter().map(|(key, value)| (key.raw(), written(value))).collect::<protocol::value::Map>().into(),
         Data::Null | Data::Bool(_) => node.raw(),
         _ if node.place().source.is_secret() => node.raw().into_secret(),
         _ => node.raw(),
@@ -125,7 +125,7 @@ impl Inventory {
         }
         let mut hosts = BTreeMap::new();
         for host in group.hosts.iter().filter(|h| name != "all" && view.shows(h)).collect::<std::collections::BTreeSet<_>>() {
-            let vars = if seen.insert(host.clone()) { self.shown_of_host(host, view) } else { modules::value::Map::default().into() };
+            let vars = if seen.insert(host.clone()) { self.shown_of_host(host, view) } else { protocol::value::Map::default().into() };
             hosts.insert(host.clone(), vars);
         }
         if !hosts.is_empty() {

@@ -4,9 +4,9 @@
 use super::builder::InventoryBuilder;
 use super::formats::{ini, script, toml, vagrant, yaml};
 use super::{Inventory, Reading, files};
-use crate::error::{Diagnostic, Result};
-use crate::source::{Place, Source};
-use modules::host::formats::python_regex::{Flags, Pattern};
+use host::formats::python_regex::{Flags, Pattern};
+use language::diagnostic::{Diagnostic, Result};
+use language::source::{Place, Source};
 use std::fs;
 use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
@@ -186,7 +186,7 @@ fn file(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
 /// Reads a source as YAML if it is a dictionary, or else as INI. If both fail, returns the error
 /// for the more likely format.
 fn text(source: &Source, draft: &mut InventoryBuilder) -> Result<()> {
-    let not_yaml = match crate::yaml::parse(source) {
+    let not_yaml = match language::yaml::parse(source) {
         Ok(documents) => match documents.nodes.first() {
             None => return Ok(()),
             Some(root) if root.as_map().is_some() || (root.is_null() && documents.nodes.len() == 1) => {
@@ -196,7 +196,7 @@ fn text(source: &Source, draft: &mut InventoryBuilder) -> Result<()> {
             }
             Some(root) => {
                 let error = Diagnostic::input("an inventory in YAML must be a dictionary of groups").at(root.place());
-                Box::new(error.label(format!("this is {}", crate::error::with_article(root.type_name()))))
+                Box::new(error.label(format!("this is {}", language::diagnostic::with_article(root.type_name()))))
             }
         },
         Err(error) => error,

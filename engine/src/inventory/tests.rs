@@ -29,13 +29,13 @@ fn read_at(folder: &TempDir, names: &[&str]) -> Result<Inventory, Vec<Diagnostic
 
 fn one(name: &str, text: &str) -> Inventory {
     let folder = folder(&[(name, text)]);
-    read_at(&folder, &[name]).unwrap_or_else(|e| panic!("{}", crate::error::render_all(&e, false)))
+    read_at(&folder, &[name]).unwrap_or_else(|e| panic!("{}", language::diagnostic::render_all(&e, false)))
 }
 
 fn failure(name: &str, text: &str) -> String {
     let folder = folder(&[(name, text)]);
     let errors = read_at(&folder, &[name]).expect_err(text);
-    crate::error::render_all(&errors, false).replace(&format!("{}/", folder.path().display()), "")
+    language::diagnostic::render_all(&errors, false).replace(&format!("{}/", folder.path().display()), "")
 }
 
 fn vars(inventory: &Inventory, host: &str) -> Json {

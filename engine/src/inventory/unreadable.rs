@@ -5,9 +5,9 @@
 
 use super::files::Folders;
 use super::{Inventory, PlaybookVars, Reading, sources};
-use crate::error::{Diagnostic, Result};
-use crate::vault::Vault;
 use indexmap::IndexMap;
+use language::diagnostic::{Diagnostic, Result};
+use language::vault::Vault;
 use std::path::Path;
 use std::sync::Arc;
 

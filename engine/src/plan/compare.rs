@@ -4,17 +4,15 @@ mod guard;
 mod task_review;
 
 use super::fingerprint::{Fingerprint, is_open_version};
-use super::part;
-use super::staleness;
 use super::staleness::Common;
-use super::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedTask, Row};
-use crate::vault::COVER;
+use super::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedTask, Row, part, staleness};
 pub(crate) use guard::Confirm;
 pub use guard::Guard;
 use indexmap::IndexMap;
 use language::printable::brief;
-use modules::change::{Action, BELOW, OR_NEWER, Partial};
-use modules::value::Value;
+use language::vault::REDACTED;
+use protocol::change::{Action, BELOW, OR_NEWER, Partial};
+use protocol::value::Value;
 use std::collections::{HashMap, VecDeque};
 use std::path::Path;
 pub(crate) use task_review::{ARGUMENTS_FIELD, TaskReview};
@@ -452,7 +450,7 @@ fn matches_known_part(planned: &PlannedField, now: &PlannedField) -> bool {
         (Some(planned), Some(now), Some(Partial::Gaps)) => part::fills_all(planned, now),
         (Some(planned), Some(now), _) => part::has_only(planned, now),
         (None, None, Some(Partial::Gaps)) => match (planned.after.as_str(), now.after.as_str()) {
-            (Some(planned), Some(now)) => now.contains(COVER) || part::fills(planned, now),
+            (Some(planned), Some(now)) => now.contains(REDACTED) || part::fills(planned, now),
             _ => true,
         },
         _ => true,

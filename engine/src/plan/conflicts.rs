@@ -1,11 +1,11 @@
 //! Finds tasks that undo each other: one writes a file and a later one edits it, so both change it
 //! on every apply.
 
-use crate::error::Diagnostic;
 use crate::event::{TaskName, TaskResult};
 use indexmap::{IndexMap, IndexSet};
-use modules::change::{Action, Change};
-use modules::value::Value;
+use language::diagnostic::Diagnostic;
+use protocol::change::{Action, Change};
+use protocol::value::Value;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 

@@ -5,17 +5,17 @@
 //! passwords.
 
 pub use crate::event::Fingerprint;
-use crate::source::place;
-use modules::change::{Change, Field, OR_NEWER};
-use modules::host::review::{FINGERPRINT_BYTES, fingerprint};
-use modules::value::Value;
+use host::review::{FINGERPRINT_BYTES, fingerprint};
+use language::files::checkout;
+use protocol::change::{Change, Field, OR_NEWER};
+use protocol::value::Value;
 use ring::pbkdf2::{self, PBKDF2_HMAC_SHA256};
 use std::collections::HashMap;
 use std::num::NonZeroU32;
 use std::sync::{Arc, Mutex, OnceLock};
 
-// Old names of these types, kept for external users.
-pub use self::{Fingerprint as Seal, Fingerprinter as Sealer};
+#[doc(hidden)]
+pub use crate::compat::plan_fingerprint::*;
 
 /// The number of PBKDF2-HMAC-SHA256 rounds for secrets.
 const PBKDF2_ROUNDS: NonZeroU32 = NonZeroU32::new(100_000).expect("more than none");
@@ -74,7 +74,7 @@ impl Fingerprinter {
         // A string that contains this clone's directory would differ in another clone.
         let anywhere = |value: &Value| {
             let (root, text) = (self.root.as_deref()?, value.revealed());
-            let moved = place::moved(text.as_str()?, root, place::HERE);
+            let moved = checkout::moved(text.as_str()?, root, checkout::HERE);
             (Some(&*moved) != text.as_str())
                 .then(|| self.seal(&if value.has_secret() { Value::str(moved).into_secret() } else { Value::str(moved) }, hidden))
         };
@@ -119,7 +119,7 @@ fn hex(bytes: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use modules::change::Action;
+    use protocol::change::Action;
 
     #[test]
     fn values_are_recognised_and_not_told() {

@@ -1,8 +1,8 @@
 //! Matches a text against the part that a plan shows: either the lines that a task ensures, or
 //! everything except some values.
 
-use crate::vault::COVER;
-use modules::value::GAP;
+use language::vault::REDACTED;
+use protocol::value::GAP;
 use std::collections::HashSet;
 
 /// A text with placeholders, stored as the literal parts between them. A placeholder on its own
@@ -18,7 +18,7 @@ impl<'t> TextPattern<'t> {
     fn read(shown: &'t str) -> TextPattern<'t> {
         let mut parts = Vec::new();
         let mut left = shown;
-        while let Some((at, mark)) = [GAP, COVER].into_iter().filter_map(|mark| Some((left.find(mark)?, mark))).min() {
+        while let Some((at, mark)) = [GAP, REDACTED].into_iter().filter_map(|mark| Some((left.find(mark)?, mark))).min() {
             parts.push(&left[..at]);
             left = &left[at + mark.len()..];
         }

@@ -3,13 +3,13 @@
 use super::conflicts::FileEdits;
 use super::unreported::{Unreported, UnreportedLog};
 use super::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedTask, Row};
-use crate::error::Diagnostic;
 use crate::event::{Changed, Event, Notice, Observer, Status, TaskName, TaskResult};
 use crate::vars::lock;
 use indexmap::IndexMap;
-use modules::change::{Change, Field, Partial};
-use modules::fast::HashMap;
-use modules::value::Value;
+use language::diagnostic::Diagnostic;
+use protocol::change::{Change, Field, Partial};
+use protocol::hash_map::HashMap;
+use protocol::value::Value;
 use std::sync::Mutex;
 
 /// The name of the pseudo-play for resources that are no longer declared.

@@ -2,12 +2,12 @@
 
 use super::unreported::Unreported;
 use super::{Plan, PlannedChange, PlannedField, Totals};
-use crate::error::{Diagnostic, Kind, Result};
-use crate::source::inputs::Inputs;
-use crate::source::place;
-use crate::source::written::private;
-use modules::host::ledger::Commit;
-use modules::value::Value;
+use host::ledger::Commit;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::files::checkout;
+use language::files::inputs::Inputs;
+use language::files::write::private;
+use protocol::value::Value;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::HashSet;
@@ -102,7 +102,7 @@ impl Commits {
 impl Extras {
     /// Reads these fields from a plan file.
     pub(crate) fn read(path: &Path) -> Result<Extras> {
-        let bytes = std::fs::read(path).map_err(|e| crate::source::unreadable(path, &e))?;
+        let bytes = std::fs::read(path).map_err(|e| language::files::unreadable(path, &e))?;
         let damaged = || Diagnostic::new(Kind::Stale, format!("the plan `{}` is damaged", path.display()));
         serde_json::from_slice(&bytes).map_err(|e| Box::new(damaged().note(e.to_string())))
     }
@@ -202,7 +202,7 @@ pub fn now() -> String {
 
 /// Formats a time since the Unix epoch in RFC 3339, UTC, to the second.
 pub(super) fn at(since: std::time::Duration) -> String {
-    let stamp = modules::host::Moment::at(since, 0).stamp();
+    let stamp = host::Moment::at(since, 0).stamp();
     let seconds = stamp.split('.').next().unwrap_or_default();
     format!("{}Z", seconds.replace(' ', "T"))
 }
@@ -248,7 +248,7 @@ impl Saved {
     /// If the file is not a plan, or with kind `Stale` if it is damaged or from another version.
     pub fn read(path: &Path) -> Result<Saved> {
         let shown = path.display();
-        let bytes = std::fs::read(path).map_err(|e| crate::source::unreadable(path, &e))?;
+        let bytes = std::fs::read(path).map_err(|e| language::files::unreadable(path, &e))?;
         let wrong = |e: serde_json::Error| {
             let hint = "`engine plan --out FILE` saves one";
             Box::new(match begins_as_saved(&bytes) {
@@ -329,13 +329,13 @@ impl Saved {
     /// new plan from this clone. Strings that also appear in it are left unchanged.
     pub fn here(&self, now: &Plan) -> Plan {
         let mut plan = self.plan.clone();
-        let (Some(from), to) = (&self.command.root, place::root().display().to_string()) else { return plan };
+        let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else { return plan };
         if *from == to {
             return plan;
         }
         let known: HashSet<&str> = changes(now).flat_map(texts).collect();
         // A path that only happens to share the clone's prefix is left unchanged.
-        let moved = |text: &str| if known.contains(text) { text.to_owned() } else { place::moved(text, from, &to).into_owned() };
+        let moved = |text: &str| if known.contains(text) { text.to_owned() } else { checkout::moved(text, from, &to).into_owned() };
         // Resources that are no longer declared stay where they were created.
         let tasks = plan.plays.iter_mut().filter(|play| !play.undeclared).flat_map(|play| &mut play.tasks);
         for change in tasks.flat_map(|task| task.hosts.values_mut()).flat_map(|row| &mut row.changes) {
@@ -354,12 +354,12 @@ impl Saved {
 
     /// Returns the unreported actions with paths in the original clone rewritten for this clone.
     pub(crate) fn unreported_here(&self, unreported: &[Unreported]) -> Vec<Unreported> {
-        let (Some(from), to) = (&self.command.root, place::root().display().to_string()) else { return unreported.to_vec() };
+        let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else { return unreported.to_vec() };
         let mut all = unreported.to_vec();
         for entry in unreported {
             // The path may be a host path that only happens to share the clone's prefix, so keep
             // both forms.
-            let name = place::moved(&entry.action.name, from, &to);
+            let name = checkout::moved(&entry.action.name, from, &to);
             if name != entry.action.name {
                 let mut moved = entry.clone();
                 moved.action.name = name.into_owned();
@@ -375,7 +375,7 @@ impl Saved {
         for (path, digest) in &self.inputs {
             let shown = path.display();
             match std::fs::read(path) {
-                Ok(bytes) if modules::host::digest::content(&bytes) == *digest => {}
+                Ok(bytes) if host::formats::digest::content(&bytes) == *digest => {}
                 Ok(_) => wrong.push(format!("`{shown}` has changed since")),
                 Err(e) => wrong.push(format!("`{shown}` cannot be read any more: {e}")),
             }
@@ -385,7 +385,7 @@ impl Saved {
 
     /// Returns a message for each input file in `now` that the saved plan did not read.
     pub fn new_inputs(&self, now: &Inputs) -> Vec<String> {
-        let known: std::collections::BTreeSet<PathBuf> = self.inputs.keys().map(|path| place::short(path)).collect();
+        let known: std::collections::BTreeSet<PathBuf> = self.inputs.keys().map(|path| checkout::short(path)).collect();
         now.keys().filter(|path| !known.contains(*path)).map(|path| format!("`{}` was not there", path.display())).collect()
     }
 }

@@ -4,7 +4,7 @@
 
 use crate::event::TaskName;
 use indexmap::IndexMap;
-use modules::change::Change;
+use protocol::change::Change;
 use serde::{Deserialize, Serialize};
 
 /// One action that a task takes without reporting a change.

@@ -3,11 +3,12 @@
 use super::keywords::kind;
 use super::role::Role;
 use super::{Vars, library};
-use crate::error::{Diagnostic, Result};
-use crate::source::{Source, unreadable};
-use crate::vault::Vault;
-use crate::yaml::{self, Node};
 use indexmap::IndexMap;
+use language::diagnostic::{Diagnostic, Result};
+use language::files::unreadable;
+use language::source::Source;
+use language::vault::Vault;
+use language::yaml::{self, Node};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -62,12 +63,12 @@ impl Files {
 
     /// Returns a file's single YAML document, or `None` if the file is empty.
     pub(super) fn document(&self, path: &Path) -> Result<Option<Node>> {
-        let is_planned = matches!(crate::source::planned::content(path), Ok(Some(_)));
+        let is_planned = matches!(language::files::planned::content(path), Ok(Some(_)));
         if let Some((_, document)) = self.state().read.get(path).filter(|_| !is_planned) {
             return document.clone();
         }
-        let bytes = crate::source::inputs::read(path).map_err(|e| unreadable(path, &e))?;
-        let digest = modules::host::digest::content(&bytes);
+        let bytes = language::files::inputs::read(path).map_err(|e| unreadable(path, &e))?;
+        let digest = host::formats::digest::content(&bytes);
         let document = self.parse_document(path, bytes);
         self.state().read.insert(path.to_path_buf(), (digest, document.clone()));
         document

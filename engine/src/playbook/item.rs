@@ -4,8 +4,8 @@ use super::actions::{controller_action, known_module, known_names};
 use super::keywords::{self, Owner, given, is_template, is_variable_name, kind};
 use super::reader::Reader;
 use super::{Action, Block, Item, Loop, Task, Vars};
-use crate::error::Diagnostic;
-use crate::yaml::{Data, Node};
+use language::diagnostic::Diagnostic;
+use language::yaml::{Data, Node};
 use std::sync::Arc;
 
 /// The keywords that `include_tasks` and `include_role` accept directly. Others belong under
@@ -206,7 +206,7 @@ impl Reader<'_> {
         for (key, value) in others {
             let name = key.as_str().unwrap_or_default();
             // Prefer a keyword over an equally close module name, because there are fewer keywords.
-            let meant = modules::args::nearest(name, keywords::names(Owner::Task).chain(known_names()));
+            let meant = modules::shared_arguments::nearest(name, keywords::names(Owner::Task).chain(known_names()));
             // A key with arguments must be a module.
             let called = value.as_map().is_some() || value.as_str().is_some_and(|text| text.contains('='));
             match meant.filter(|meant| !called && keywords::find(meant, Owner::Task).is_some()) {

@@ -6,8 +6,8 @@
 use super::actions::is_module;
 use super::reader::Reader;
 use super::{Keywords, Vars};
-use crate::error::Diagnostic;
-use crate::yaml::{Data, Node};
+use language::diagnostic::Diagnostic;
+use language::yaml::{Data, Node};
 
 /// The kind of object that a keyword is set on. Each variant is one bit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -6,12 +6,12 @@ pub mod search;
 
 use super::Task;
 use super::actions::{controller_action, known_module};
-use super::routing;
 use crate::install::requirements::{self, Kind};
-use crate::plugins::{self, Plugin};
-use crate::yaml::{Data, Node};
 use language::collections::installed::home;
 pub use language::collections::installed::{Installed, collection_folders, collections, installed};
+use language::collections::redirects;
+use language::plugins::{self, Plugin};
+use language::yaml::{Data, Node};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -41,14 +41,14 @@ pub fn find_among(name: &str, first: &[PathBuf], near: &Path, collections: &[Str
     if builtin.is_none() && name.split('.').count() > 2 {
         return routed_in_collection(name, near).or_else(|| {
             let inside = installed()?.package.parent()?.join("ansible_collections/site.yml");
-            in_collection(&routing::follow(&routing::MODULES, name, std::slice::from_ref(&inside)).ok()?.name, &inside)
+            in_collection(&redirects::follow(&redirects::MODULES, name, std::slice::from_ref(&inside)).ok()?.name, &inside)
         });
     }
     let name = builtin.unwrap_or(name);
     let in_used = || collections.iter().find_map(|collection| routed_in_collection(&format!("{collection}.{name}"), near));
     folders(first, near).iter().find_map(|folder| find_module_file(folder, name)).or_else(in_used).or_else(|| {
         let installed = installed()?.package.join("modules").join(format!("{name}.py"));
-        if installed.is_file() { Some(installed) } else { find_among(routing::moved(name)?, first, near, collections) }
+        if installed.is_file() { Some(installed) } else { find_among(redirects::moved(name)?, first, near, collections) }
     })
 }
 
@@ -229,7 +229,9 @@ fn find_module_file(folder: &Path, name: &str) -> Option<PathBuf> {
 /// Finds the file of a module by its fully qualified name, following the redirects of collections.
 fn routed_in_collection(name: &str, near: &Path) -> Option<PathBuf> {
     let near_files = [near.to_path_buf()];
-    [&["modules"][..], &routing::MODULES].iter().find_map(|keys| in_collection(&routing::follow(keys, name, &near_files).ok()?.name, near))
+    [&["modules"][..], &redirects::MODULES]
+        .iter()
+        .find_map(|keys| in_collection(&redirects::follow(keys, name, &near_files).ok()?.name, near))
 }
 
 /// Finds the file of a module by its fully qualified name in its collection's `plugins/modules`, without following redirects.
@@ -260,7 +262,7 @@ pub fn action_among(name: &str, collections: &[String]) -> Option<Plugin> {
         false => plugins::find(plugins::Kind::Action, name, native).ok().flatten(),
     };
     let in_used = || collections.iter().find_map(|collection| find(&format!("{collection}.{name}")));
-    let moved = || if native { None } else { find(routing::moved(name)?) };
+    let moved = || if native { None } else { find(redirects::moved(name)?) };
     find(name).or_else(in_used).or_else(moved)
 }
 
@@ -280,14 +282,14 @@ pub fn has(name: &str, near: &Path) -> bool {
 pub fn has_among(name: &str, near: &Path, collections: &[String]) -> bool {
     find_among(name, &[], near, collections).is_some()
         || action_among(name, collections).is_some()
-        || routing::is_routed(&routing::MODULES, name, &[near.to_path_buf()])
+        || redirects::is_routed(&redirects::MODULES, name, &[near.to_path_buf()])
         || sent(name, near, collections).is_some()
 }
 
 /// Returns `collection.name` for the first of these collections that has a redirect for the short module name.
 fn sent(name: &str, near: &Path, collections: &[String]) -> Option<String> {
     let full = collections.iter().filter(|_| !name.contains('.')).map(|collection| format!("{collection}.{name}"));
-    full.into_iter().find(|full| routing::is_routed(&routing::MODULES, full, &[near.to_path_buf()]))
+    full.into_iter().find(|full| redirects::is_routed(&redirects::MODULES, full, &[near.to_path_buf()]))
 }
 
 #[cfg(test)]

@@ -6,10 +6,10 @@ use super::keywords::Owner;
 use super::reader::Reader;
 use super::role::{self, Role};
 use super::{Item, PlayItem, Playbook, Vars};
-use crate::error::{Diagnostic, Result};
-use crate::source::{Place, Source};
-use crate::vault::Vault;
-use crate::yaml::Node;
+use language::diagnostic::{Diagnostic, Result};
+use language::source::{Place, Source};
+use language::vault::Vault;
+use language::yaml::Node;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -44,7 +44,7 @@ impl Loader {
     /// plugin types.
     fn register_plugins(&self, playbook: &Path) {
         let folder = playbook.parent().unwrap_or(Path::new(""));
-        crate::plugins::near(folder);
+        language::plugins::near(folder);
         for (kind, what) in UNSUPPORTED_PLUGINS {
             let files = std::fs::read_dir(folder.join(kind)).into_iter().flatten().flatten().map(|entry| entry.path());
             if let Some(file) = files.filter(|path| path.extension().is_some_and(|ending| ending == "py")).min() {

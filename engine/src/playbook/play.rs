@@ -4,8 +4,8 @@ use super::actions::known_module;
 use super::keywords::{Owner, given, is_template, kind, listed};
 use super::reader::Reader;
 use super::{Keywords, Play, PlayItem, PlaybookImport, RoleUse};
-use crate::error::Diagnostic;
-use crate::yaml::{Data, Node};
+use language::diagnostic::Diagnostic;
+use language::yaml::{Data, Node};
 use std::sync::Arc;
 
 const ORDERS: &[&str] = &["inventory", "reverse_inventory", "sorted", "reverse_sorted", "shuffle"];

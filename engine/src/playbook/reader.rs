@@ -1,8 +1,8 @@
 //! The parser state for one file. It collects all errors instead of stopping at the first.
 
 use super::files::Files;
-use crate::error::Diagnostic;
-use crate::yaml::Node;
+use language::diagnostic::Diagnostic;
+use language::yaml::Node;
 use std::path::Path;
 
 /// Reads the plays and tasks of one file.
@@ -42,7 +42,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the value, or the first error with the others attached as notes.
-    pub(super) fn finish_with_first<T>(self, value: T) -> crate::error::Result<T> {
+    pub(super) fn finish_with_first<T>(self, value: T) -> language::diagnostic::Result<T> {
         self.finish(value).map_err(|errors| {
             let mut errors = errors.into_iter();
             let first = errors.next().unwrap_or_else(|| Diagnostic::input("invalid file"));

@@ -4,9 +4,9 @@ use super::files::{Files, names_in};
 use super::keywords::{Owner, kind};
 use super::reader::Reader;
 use super::{Item, RoleUse, Table, Vars, library};
-use crate::error::{Diagnostic, Result};
 use crate::install::requirements::{Kind, how_to_install};
-use crate::yaml::{Data, Node};
+use language::diagnostic::{Diagnostic, Result};
+use language::yaml::{Data, Node};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -117,7 +117,7 @@ impl Role {
 
     /// Reads a role's directory.
     fn read(name: String, path: PathBuf, files: &Arc<Files>) -> Result<Role> {
-        crate::plugins::near(&path);
+        language::plugins::near(&path);
         let mut role = Role {
             name,
             path,
@@ -315,5 +315,5 @@ fn not_found(name: &str, folders: &[PathBuf]) -> Diagnostic {
     let searched: Vec<String> = folders.iter().map(whole).collect();
     let error = Diagnostic::input(format!("role `{name}` was not found"));
     let error = error.said(format!("The role '{name}' was not found in: {}", searched.join(":")));
-    error.note(format!("searched in: {}", crate::source::listed(folders))).nearest(name, known.iter().map(String::as_str))
+    error.note(format!("searched in: {}", language::files::listed(folders))).nearest(name, known.iter().map(String::as_str))
 }

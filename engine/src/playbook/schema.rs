@@ -3,8 +3,8 @@
 
 use super::controller_actions::{FREE, documented};
 use super::keywords::{Owner, Shape, shapes};
-use modules::args::Argument;
 use modules::registry::MODULES;
+use modules::shared_arguments::Argument;
 use serde_json::{Map, Value, json};
 
 /// The JSON Schema dialect, as supported by editors.

@@ -1,8 +1,8 @@
 //! A list of variables, indexed by name.
 
 use super::Vars;
-use crate::yaml::Node;
-use modules::fast::HashMap;
+use language::yaml::Node;
+use protocol::hash_map::HashMap;
 use std::ops::Deref;
 use std::sync::Arc;
 

@@ -2,8 +2,8 @@
 //! rendering.
 
 use super::*;
-use crate::error::Diagnostic;
-use crate::yaml::Data;
+use language::diagnostic::Diagnostic;
+use language::yaml::Data;
 use std::path::Path;
 
 /// Writes files to a temporary directory, and returns it with a loader.
@@ -172,7 +172,7 @@ fn what_stays_open_is_named() {
 
 #[test]
 fn options_are_words_too() {
-    let read = |text: &str| key_values(text, &crate::source::Source::new("-e", text)).map_err(|e| show_error(&e));
+    let read = |text: &str| key_values(text, &language::source::Source::new("-e", text)).map_err(|e| show_error(&e));
     let shown =
         |vars: Vars| vars.iter().map(|(name, value)| format!("{name}={}@{}", show(value), value.place().column)).collect::<Vec<_>>();
     assert_eq!(read("a=1 b='x y' a=2").map(shown), Ok(vec!["a=\"2\"@13".into(), "b=\"x y\"@5".into()]));

@@ -12,14 +12,16 @@ use super::compression::{Compression, Link};
 use super::contents::Contents;
 use super::frames::{frame, write};
 use super::package_files::PackageLists;
-use crate::error::{Diagnostic, Kind, Result};
 use approvals::Approvals;
+use host::RollbackState;
+use language::diagnostic::{Diagnostic, Kind, Result};
 use later_packages::LaterPackages;
-use modules::change::Change;
-use modules::fast::HashMap;
-use modules::host::RollbackState;
-use modules::ledger::{Ledger, Run};
-use modules::wire::{self, FromAgent, LockAnswer, PackageFiles, PendingHandler, PlanUse, Request, Response, RunIdentity, Step, ToAgent};
+use protocol::change::Change;
+use protocol::hash_map::HashMap;
+use protocol::ledger::{Ledger, Run};
+use protocol::messages::{
+    self, FromAgent, LockAnswer, PackageFiles, PendingHandler, PlanUse, Request, Response, RunIdentity, Step, ToAgent,
+};
 use reader::{Reader, ended};
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -123,12 +125,12 @@ impl Agent {
         let mut stdout = BufReader::with_capacity(READ_BUFFER_BYTES, stdout);
         let hello = tokio::time::timeout(START_TIMEOUT, frame(&mut stdout)).await;
         let (user, owed, tree, claimed, notices) = match hello {
-            Ok(Ok(Some(FromAgent::Hello { version, user, owed, tree, claimed, notices }))) if version == wire::VERSION => {
+            Ok(Ok(Some(FromAgent::Hello { version, user, owed, tree, claimed, notices }))) if version == messages::VERSION => {
                 (user, owed, tree, claimed, notices)
             }
             Ok(Ok(Some(FromAgent::Hello { version, .. }))) => {
                 let error =
-                    Diagnostic::new(Kind::Unreachable, format!("the agent on {host} is of version {version}, not {}", wire::VERSION));
+                    Diagnostic::new(Kind::Unreachable, format!("the agent on {host} is of version {version}, not {}", messages::VERSION));
                 return Err(Box::new(error.hint("remove ~/.cache/engine there: the right one is sent anew. Agents that lie beside this program have to be of its version")));
             }
             Ok(Ok(Some(_))) => {
@@ -191,7 +193,7 @@ impl Agent {
             speculative,
             "sending a request"
         );
-        match wire::encode(&ToAgent::Run(request)) {
+        match messages::encode(&ToAgent::Run(request)) {
             // If this fails, the reader is about to report the cause to all pending requests.
             Ok(frame) => drop(self.frames.send(Compression::new(self.link.clone()).frame(frame)).await),
             Err(e) => {
@@ -325,8 +327,8 @@ impl Agent {
         let frames = self.frames.downgrade();
         tokio::spawn(async move {
             loop {
-                tokio::time::sleep(wire::BEAT).await;
-                let (Some(frames), Ok(beat)) = (frames.upgrade(), wire::encode(&ToAgent::Beat)) else { return };
+                tokio::time::sleep(messages::BEAT).await;
+                let (Some(frames), Ok(beat)) = (frames.upgrade(), messages::encode(&ToAgent::Beat)) else { return };
                 if frames.send(beat).await.is_err() {
                     return;
                 }
@@ -407,7 +409,7 @@ impl Agent {
     /// Sends `Stop`, or closes the agent's stdin if requests are still running, and waits up to `patience` for its exit.
     async fn end(&self, patience: Duration) {
         let idle = lock(&self.waiting).runs.is_empty();
-        let last = if idle { wire::encode(&ToAgent::Stop).unwrap_or_default() } else { CLOSE };
+        let last = if idle { messages::encode(&ToAgent::Stop).unwrap_or_default() } else { CLOSE };
         let _ = self.frames.send(last).await;
         let mut ended = self.ended.clone();
         let _ = tokio::time::timeout(patience, ended.wait_for(|ended| *ended)).await;
@@ -428,12 +430,13 @@ pub(crate) async fn answered(answer: oneshot::Receiver<Result<Response>>) -> Res
 /// Returns true if an agent sees the same file system as this process. In debug builds, tests can
 /// override this with `ENGINE_ASSUME_FAR`.
 fn is_here(tree: &str) -> bool {
-    tree == modules::host::tree() && !(cfg!(debug_assertions) && std::env::var_os("ENGINE_ASSUME_FAR").is_some())
+    tree == host::tree() && !(cfg!(debug_assertions) && std::env::var_os("ENGINE_ASSUME_FAR").is_some())
 }
 
 /// Encodes a message as a frame of the wire protocol.
 fn encode_frame(message: &ToAgent) -> Result<Vec<u8>> {
-    wire::encode(message).map_err(|e| Box::new(Diagnostic::new(Kind::System, "a message to the agent cannot be sent").note(e.to_string())))
+    messages::encode(message)
+        .map_err(|e| Box::new(Diagnostic::new(Kind::System, "a message to the agent cannot be sent").note(e.to_string())))
 }
 
 /// Returns the error for an agent that has exited.

@@ -3,7 +3,7 @@
 use super::compression::{Compression, Link};
 use super::contents::Contents;
 use super::startup::executable::{Executable, Form};
-use modules::wire::{self, FRAME_LIMIT, FULL_AGENT, FromAgent, PIECE, ToAgent};
+use protocol::messages::{self, FRAME_LIMIT, FULL_AGENT, FromAgent, PIECE, ToAgent};
 use std::io::{self, BufRead, BufReader, Read};
 use std::sync::Arc;
 use std::time::Instant;
@@ -54,7 +54,7 @@ pub(super) async fn frame(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Opt
     }
     let mut bytes = vec![0; length];
     from.read_exact(&mut bytes).await?;
-    wire::decode(&bytes).map(Some)
+    messages::decode(&bytes).map(Some)
 }
 
 /// Streams content in chunks. If it exceeds `most` bytes, only its size is sent.
@@ -62,7 +62,7 @@ pub(super) fn send_content(contents: &Contents, hash: String, most: u64, frames:
     let send = |frame: io::Result<Vec<u8>>| frame.is_ok_and(|frame| frames.blocking_send(frame).is_ok());
     let failed = contents.reader(&hash).and_then(|(size, reader)| {
         if size > most {
-            send(wire::encode(&ToAgent::LargeBlob { hash: hash.clone(), size }));
+            send(messages::encode(&ToAgent::LargeBlob { hash: hash.clone(), size }));
             return Ok(());
         }
         let mut reader = BufReader::new(reader);
@@ -71,7 +71,7 @@ pub(super) fn send_content(contents: &Contents, hash: String, most: u64, frames:
             let mut data = Vec::with_capacity(size.min(piece) as usize);
             let read = reader.by_ref().take(piece).read_to_end(&mut data).and_then(|_| reader.fill_buf());
             let (last, length) = (read.map_err(|e| e.to_string())?.is_empty(), data.len());
-            let frame = wire::encode_with_room(&ToAgent::Blob { hash: hash.clone(), data, last }, length);
+            let frame = messages::encode_with_room(&ToAgent::Blob { hash: hash.clone(), data, last }, length);
             if !send(frame.map(|frame| compression.frame(frame))) || last {
                 return Ok(());
             }
@@ -80,7 +80,7 @@ pub(super) fn send_content(contents: &Contents, hash: String, most: u64, frames:
         }
     });
     if let Err(why) = failed {
-        send(wire::encode(&ToAgent::NoBlob { hash, why }));
+        send(messages::encode(&ToAgent::NoBlob { hash, why }));
     }
 }
 
@@ -88,7 +88,7 @@ pub(super) fn send_content(contents: &Contents, hash: String, most: u64, frames:
 pub(super) async fn send_full_agent(agent: &Executable, frames: &mpsc::Sender<Vec<u8>>) {
     tracing::debug!(machine = agent.machine.name, "uploading the full agent");
     let send = async |message: ToAgent| {
-        if let Ok(frame) = wire::encode(&message) {
+        if let Ok(frame) = messages::encode(&message) {
             // If the agent has exited, it no longer needs a reply.
             let _ = frames.send(frame).await;
         }

@@ -4,16 +4,15 @@ mod users_to_come;
 
 use super::agent::planners::Planners;
 use super::agent::{Agent, HostLedger, answered};
-use super::bootstrap;
 use super::shared_once::SharedOnce;
 use super::timings::Step;
-use super::{Shared, raw};
-use crate::error::{Diagnostic, Kind, Result};
+use super::{Shared, bootstrap, raw};
 use crate::transport::{Become, Connection, ConnectionKind, REFUSED, StartError, Transport, lost};
-use modules::fast::HashMap;
-use modules::host::{Output, RollbackState};
-use modules::ledger;
-use modules::wire::{self, PackageFiles, PlanUse, Request, Response, RunIdentity, ToAgent, Undeclared};
+use host::{Output, RollbackState};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::hash_map::HashMap;
+use protocol::ledger;
+use protocol::messages::{self, PackageFiles, PlanUse, Request, Response, RunIdentity, ToAgent, Undeclared};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use tokio::sync::oneshot;
@@ -195,7 +194,7 @@ impl Host {
 
     /// Marks a failed step's result as final on the user's agent, if it is running, so that a
     /// resumed run does not repeat the step.
-    pub(crate) async fn stand(&self, user: Option<&Become>, step: Box<wire::Step>) {
+    pub(crate) async fn stand(&self, user: Option<&Become>, step: Box<messages::Step>) {
         let agent = self.agents().get(&self.other(user).cloned()).and_then(|slot| slot.present());
         if let Some(agent) = agent.filter(|agent| agent.alive()) {
             agent.stand(step).await;
@@ -484,7 +483,7 @@ pub(crate) fn own_name() -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use modules::value::{Map, Value};
+    use protocol::value::{Map, Value};
 
     #[test]
     fn whose_agents_end_before_an_account_goes() {

@@ -2,7 +2,7 @@
 
 use super::host::Host;
 use crate::transport::Connection;
-use modules::fast::HashMap;
+use protocol::hash_map::HashMap;
 use std::sync::Arc;
 
 /// Hosts by name. Most have one connection; some have several, such as one per user.

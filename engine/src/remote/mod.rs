@@ -24,27 +24,26 @@ pub use run_lock::LockingRun;
 pub(crate) use run_lock::{ResumedRun, somebody};
 pub use timings::{Step, Timing};
 
-// Former names of these types, kept for compatibility.
-pub use self::{HostLedger as Kept, LockingRun as Claimant, PendingResponse as Asked};
+#[doc(hidden)]
+pub use crate::compat::remote::*;
 
-use crate::error::{Diagnostic, Result};
 use crate::transport::bus::Bus;
 use crate::transport::{Become, Connection, Transport};
-use agent::Agent;
-use agent::Callbacks;
+use ::host::RollbackState;
 use agent::approvals::Approver;
 use agent::later_packages::LaterPackages;
+use agent::{Agent, Callbacks};
 use host::Host;
 pub use host::PendingResponse;
 pub(crate) use host::{ends_agents, own_name};
 use hosts::Hosts;
-use modules::fast::HashMap;
-use modules::host::RollbackState;
-use modules::ledger::{self, HostRun};
-use modules::wire::{self, PendingHandler, Request, Response, ToAgent, Undeclared};
+use language::diagnostic::{Diagnostic, Result};
 use package_files::PackageLists;
 use pending_handlers::PendingHandlers;
 use program::Program;
+use protocol::hash_map::HashMap;
+use protocol::ledger::{self, HostRun};
+use protocol::messages::{self, PendingHandler, Request, Response, ToAgent, Undeclared};
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use timings::Timings;
@@ -200,7 +199,7 @@ impl Remotes {
     ///
     /// # Errors
     /// Kind `Unreachable`, as for [`Remotes::run`].
-    pub async fn raw(&self, connection: &Connection, user: Option<&Become>, line: &str) -> Result<modules::host::Output> {
+    pub async fn raw(&self, connection: &Connection, user: Option<&Become>, line: &str) -> Result<::host::Output> {
         self.host(connection).raw(&self.shared, user, line).await
     }
     /// Drops the agents of a host, for `meta: reset_connection` and after a reboot.
@@ -269,14 +268,14 @@ impl Remotes {
     ///
     /// # Errors
     /// As for [`Remotes::run`], and kind `Failed` if earlier use cannot be determined.
-    pub async fn use_plan(&self, connection: &Connection, plan: &str, run: &wire::RunIdentity) -> Result<Option<String>> {
+    pub async fn use_plan(&self, connection: &Connection, plan: &str, run: &messages::RunIdentity) -> Result<Option<String>> {
         self.host(connection).use_plan(&self.shared, plan, run).await
     }
     /// Returns a host's record of applying a saved plan, if any.
     ///
     /// # Errors
     /// As for [`Remotes::run`], and kind `Failed` if the record cannot be read.
-    pub async fn find_plan(&self, connection: &Connection, plan: &str) -> Result<Option<wire::PlanUse>> {
+    pub async fn find_plan(&self, connection: &Connection, plan: &str) -> Result<Option<messages::PlanUse>> {
         self.host(connection).find_plan(&self.shared, plan).await
     }
     /// Records on a host that a saved plan was fully applied on all its hosts.
@@ -331,7 +330,7 @@ impl Remotes {
         self.host(connection).put_back(&self.shared, user, run).await
     }
     /// Records on a host that the result of a failed step is final, so that a resumed run does not repeat it.
-    pub async fn stand(&self, connection: &Connection, user: Option<&Become>, step: Box<wire::Step>) {
+    pub async fn stand(&self, connection: &Connection, user: Option<&Become>, step: Box<messages::Step>) {
         self.host(connection).stand(user, step).await;
     }
     /// Returns each pair of connection and `become` user that has a live agent on a host; `None` stands for the login user.

@@ -3,8 +3,8 @@
 
 use super::Shared;
 use super::shared_once::SharedOnce;
-use modules::fast::HashMap;
-use modules::wire::PackageFiles;
+use protocol::hash_map::HashMap;
+use protocol::messages::PackageFiles;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;

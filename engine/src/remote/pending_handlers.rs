@@ -2,7 +2,7 @@
 
 use super::agent::Agent;
 use indexmap::IndexMap;
-use modules::wire::PendingHandler;
+use protocol::messages::PendingHandler;
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 

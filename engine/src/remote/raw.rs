@@ -3,9 +3,9 @@
 use super::bootstrap::MARK;
 use super::escalation;
 use super::escalation::Escalation;
-use crate::error::{Diagnostic, Result};
 use crate::transport::{Become, Channel, Tail, Transport, last_lines, lost};
-use modules::host::Output;
+use host::Output;
+use language::diagnostic::{Diagnostic, Result};
 use std::pin::pin;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 

@@ -1,8 +1,8 @@
 //! The host lock, which lets only one run change a host at a time.
 
 use super::agent::Agent;
-use crate::error::{Diagnostic, Kind, Result};
-use modules::wire::{LockAnswer, PendingHandler, RunIdentity};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::messages::{LockAnswer, PendingHandler, RunIdentity};
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -13,11 +13,8 @@ use super::legible;
 use super::legible::{line, lines};
 use super::minimal::Minimal;
 use super::paint::Paint;
-use crate::error::Diagnostic;
-use crate::event::{Changed, Event, Notice, Observer, Status, TaskName, TaskResult};
-use crate::event::{Counts, FAILED_WHEN};
+use crate::event::{Changed, Counts, Event, FAILED_WHEN, Notice, Observer, Status, TaskName, TaskResult};
 use crate::playbook::short_name;
-use crate::source::Place;
 use crate::vars::lock;
 pub use console::Console;
 pub use details::ResultLayout;
@@ -26,16 +23,18 @@ pub(super) use details::one_line;
 use included::{IncludedFiles, includes};
 use indexmap::IndexMap;
 pub use job_events::{JobEvent, JobEvents, Listener};
-use modules::value::{Map, Value};
+use language::diagnostic::Diagnostic;
+use language::source::Place;
 use notices::told;
 pub use places::complaint;
 use places::{excerpt, path_line};
+use protocol::value::{Map, Value};
 use std::collections::{HashMap, HashSet};
 use std::fmt::Write;
 use std::sync::Mutex;
 
-// The former name of this type, kept for compatibility.
-pub use self::AnsibleOutput as Familiar;
+#[doc(hidden)]
+pub use crate::compat::report_ansible::*;
 
 /// The options of Ansible's default output callback.
 #[derive(Debug, Clone)]

@@ -25,7 +25,7 @@ pub(crate) use timer::Timer;
 
 use super::output::tell;
 use crate::event::{Event, Notice, Observer};
-use modules::host::web::{self, Request};
+use host::clients::http::{self, Request};
 use serde_json::{Map, Value as Json};
 use std::collections::HashSet;
 use std::sync::Mutex;
@@ -67,7 +67,7 @@ fn post(url: &str, body: &Json, agent: &str, validate_certs: bool) -> Result<(),
         limit: 1 << 20,
         ..Request::get(url)
     };
-    match web::ask(&request) {
+    match http::ask(&request) {
         Ok(answer) if answer.status.is_some_and(|status| (200..300).contains(&status)) => Ok(()),
         Ok(answer) => Err(format!("the server answered {} {}", answer.status.unwrap_or_default(), answer.reason)),
         Err(trouble) => Err(trouble.to_string().replace(url, "the server")),

@@ -6,7 +6,7 @@ use super::output::{print, tell};
 use super::paint::Paint;
 use crate::event::{Changed, Event, Observer, Status, TaskName, TaskResult};
 use crate::playbook::short_name;
-use modules::value::{Map, Value};
+use protocol::value::{Map, Value};
 
 /// Modules whose output is printed verbatim.
 const COMMAND_MODULES: [&str; 4] = ["command", "shell", "raw", "script"];

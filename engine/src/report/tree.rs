@@ -3,10 +3,10 @@
 
 use super::ansible::{JobEvent, Listener, familiar_json};
 use super::output::tell;
-use crate::error::{Diagnostic, Kind, Result};
 use crate::event::{Event, Observer};
 use crate::playbook::short_name;
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use std::path::{Path, PathBuf};
 

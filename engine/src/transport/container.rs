@@ -1,11 +1,11 @@
 //! Connections to containers, pods and chroots, through a local program that runs commands in them.
 
 use super::refuse_option_like;
-use crate::error::{Diagnostic, Result};
+use language::diagnostic::{Diagnostic, Result};
 use serde::{Deserialize, Serialize};
 
-// Former names of these types, kept for compatibility.
-pub use self::{ContainerConnection as Inside, ContainerVariables as Told};
+#[doc(hidden)]
+pub use crate::compat::transport_container::*;
 
 /// How to run commands in a container, pod or chroot.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -12,19 +12,19 @@ mod ssh;
 mod ssh_errors;
 mod start_error;
 
-// The former name of this module, kept for compatibility.
-pub use self::container as inside;
+#[doc(hidden)]
+pub use crate::compat::transport::*;
 
 pub(crate) use channel::{Channel, Ending, TAIL, Tail};
 pub(crate) use channel::{last_lines, make_room};
-pub use container::{ContainerConnection, Inside};
+pub use container::ContainerConnection;
 pub use shell_words::{quote, split_args};
 use ssh::Master;
 pub(crate) use ssh::{lost, remote_shell};
 pub(crate) use ssh_errors::REFUSED;
 pub(crate) use start_error::StartError;
 
-use crate::error::{Diagnostic, Kind, Result};
+use language::diagnostic::{Diagnostic, Kind, Result};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::time::Duration;

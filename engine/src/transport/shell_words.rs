@@ -1,6 +1,6 @@
 //! Shell quoting and word splitting.
 
-use crate::error::{Diagnostic, Result};
+use language::diagnostic::{Diagnostic, Result};
 
 /// Quotes a word for any shell, using single quotes unless it has only safe characters.
 pub fn quote(word: &str) -> String {

@@ -1,11 +1,10 @@
 //! SSH control masters: one per host, started with the system's `ssh` and kept for a minute for the
 //! next run.
 
-use super::StartError;
 use super::askpass::Desk;
 use super::channel::{Channel, Ending};
-use super::{Ssh, cannot_start, ciphers, jump, refuse_option_like, refuse_user, ssh_errors};
-use crate::error::{Diagnostic, Kind, Result};
+use super::{Ssh, StartError, cannot_start, ciphers, jump, refuse_option_like, refuse_user, ssh_errors};
+use language::diagnostic::{Diagnostic, Kind, Result};
 use sha2::{Digest, Sha256};
 use std::ffi::OsString;
 use std::fs::File;

@@ -1,10 +1,9 @@
 //! Translates ssh's connection errors into diagnostics with a cause and hints.
 
-use super::Ssh;
 use super::channel::last_lines;
-use super::quote;
-use crate::error::{Diagnostic, Kind};
-use modules::host::accounts::parse_passwd;
+use super::{Ssh, quote};
+use host::accounts::parse_passwd;
+use language::diagnostic::{Diagnostic, Kind};
 use std::os::unix::fs::MetadataExt;
 
 /// Appears in the error summary if a host rejects a login.

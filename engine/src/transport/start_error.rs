@@ -1,6 +1,6 @@
 //! Why a command, such as the agent, did not start on a host.
 
-use crate::error::Diagnostic;
+use language::diagnostic::Diagnostic;
 
 /// A failure to start a command, classified by how the caller can recover from it.
 #[derive(Debug)]

@@ -1,6 +1,6 @@
 //! The fact cache: one JSON file per host, in the format of Ansible's `jsonfile` cache plugin.
 
-use modules::value::{Map, Value};
+use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};

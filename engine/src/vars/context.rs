@@ -2,9 +2,9 @@
 
 use super::RoleInstance;
 use crate::playbook::Vars;
-use crate::yaml::Node;
-use modules::fast::HashMap;
-use modules::value::Map;
+use language::yaml::Node;
+use protocol::hash_map::HashMap;
+use protocol::value::Map;
 use std::path::PathBuf;
 use std::sync::Arc;
 

@@ -2,9 +2,9 @@
 //! as which user tasks run, or override the engine's own variables.
 
 use super::magic;
-use crate::error::Diagnostic;
 use crate::playbook::FUNCTIONS;
 use crate::transport::container;
+use language::diagnostic::Diagnostic;
 
 /// Variables that control connections and module execution, in addition to those with a prefix in
 /// [`PLUGIN_OPTION_PREFIXES`].
@@ -118,7 +118,7 @@ pub(super) fn left_out(name: &str, host: &str) -> Diagnostic {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::transport::container::{Inside, Told};
+    use crate::transport::container::{ContainerConnection, ContainerVariables};
 
     #[test]
     fn hosts_do_not_say_how_they_are_reached() {
@@ -157,7 +157,7 @@ mod tests {
                 asked.extend(container::names(kind, ending).0);
                 Ok(None)
             };
-            Inside::new(kind, Told { name: "/srv/root", user: None, option: &mut option }).unwrap();
+            ContainerConnection::new(kind, ContainerVariables { name: "/srv/root", user: None, option: &mut option }).unwrap();
             asked.push(format!("ansible_{kind}_user"));
             assert_eq!(asked.iter().find(|name| counts(name)), None);
         }

@@ -2,10 +2,10 @@
 
 use super::scope::AllHosts;
 use super::{Levels, PlayInstance, RoleInstance, read};
-use crate::template::{Binding, Scope};
 use indexmap::IndexSet;
 use language::ANSIBLE_CORE_VERSION;
-use modules::value::{Map, Value};
+use language::template::{Binding, Scope};
+use protocol::value::{Map, Value};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;

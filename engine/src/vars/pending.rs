@@ -3,8 +3,8 @@
 //! invalidated and repeated later.
 
 use super::facts;
-use crate::template::Binding;
-use modules::value::Value;
+use language::template::Binding;
+use protocol::value::Value;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 

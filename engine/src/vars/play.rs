@@ -2,8 +2,8 @@
 
 use super::{lock, read, write};
 use crate::playbook::{self, Play, Role};
-use crate::yaml::Node;
-use modules::value::{Map, Value};
+use language::yaml::Node;
+use protocol::value::{Map, Value};
 use std::collections::{BTreeSet, HashMap};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, RwLock};

@@ -6,9 +6,9 @@ use super::{
 };
 use crate::inventory::merge;
 use crate::playbook::search;
-use crate::template::{Binding, Scope, Scopes};
-use crate::yaml::Node;
-use modules::value::{Map, Value};
+use language::template::{Binding, Scope, Scopes};
+use language::yaml::Node;
+use protocol::value::{Map, Value};
 use std::collections::HashSet;
 use std::ops::ControlFlow;
 use std::path::PathBuf;
@@ -383,7 +383,7 @@ impl Scope for Levels {
         names
     }
 
-    fn error(&self) -> Option<Box<crate::error::Diagnostic>> {
+    fn error(&self) -> Option<Box<language::diagnostic::Diagnostic>> {
         self.fleet.require_variables(self.host_name()?).err()
     }
 

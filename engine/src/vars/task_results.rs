@@ -3,8 +3,8 @@
 
 use super::{last, lock};
 use crate::playbook::Vars;
-use crate::template::{Binding, Scope};
-use modules::value::Value;
+use language::template::{Binding, Scope};
+use protocol::value::Value;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 

@@ -2,7 +2,7 @@
 //! is recorded with its origin.
 
 use super::facts;
-use modules::fast::HashMap;
+use protocol::hash_map::HashMap;
 
 /// Variables that may be set.
 #[derive(Debug, Clone, PartialEq, Eq)]

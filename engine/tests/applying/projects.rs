@@ -3,7 +3,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use modules::wire::{self, ToAgent};
+use protocol::messages::{self, ToAgent};
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
@@ -156,15 +156,15 @@ fn message_after_ledger_queries(listener: &UnixListener, home: &Path) -> Option<
     let mut agent = agent.stdin(Stdio::piped()).stdout(OwnedFd::from(controller.try_clone().unwrap())).spawn().unwrap();
     let (mut input, mut behind) = (agent.stdin.take().unwrap(), None);
     let mut held = Vec::new();
-    while let Ok(Some(message)) = wire::read_frame::<ToAgent>(&mut controller) {
-        if matches!(&message, ToAgent::Run(request) if modules::host::ledger::is_query(request)) {
-            controller.set_read_timeout(Some(wire::BEAT)).unwrap();
+    while let Ok(Some(message)) = messages::read_frame::<ToAgent>(&mut controller) {
+        if matches!(&message, ToAgent::Run(request) if host::ledger::is_query(request)) {
+            controller.set_read_timeout(Some(messages::BEAT)).unwrap();
             held.push(message);
             continue;
         }
         behind = behind.or_else(|| (!held.is_empty()).then(|| message.clone()));
         for message in held.drain(..).chain([message.clone()]) {
-            wire::write_frame(&mut input, &message).unwrap();
+            messages::write_frame(&mut input, &message).unwrap();
         }
         if matches!(message, ToAgent::Stop) {
             break;

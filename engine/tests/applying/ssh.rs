@@ -1,11 +1,11 @@
 //! SSH connections to a private sshd on loopback, with the real binary as the agent.
 
 use crate::support::{Server, left_out};
-use engine::error::Kind;
 use engine::remote::{Contents, Remotes};
 use engine::transport::{Become, Connection, ConnectionKind, Ssh};
-use modules::value::Value;
-use modules::wire::{Request, Status};
+use language::diagnostic::Kind;
+use protocol::messages::{Request, Status};
+use protocol::value::Value;
 use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
@@ -189,7 +189,7 @@ async fn users_have_agents_of_their_own_and_share_the_plan() {
     let (connection, remotes) = (server.good(), remotes());
     let group =
         || Request { module: "group".into(), args: [(Value::str("name"), Value::str("enginetest"))].into_iter().collect(), ..ping(false) };
-    let planned = |response: modules::wire::Response| response.changes.len();
+    let planned = |response: protocol::messages::Response| response.changes.len();
     assert_eq!(planned(remotes.run(&connection, None, group()).await.unwrap()), 1);
     let seen = remotes.run(&connection, Some(&user("nobody")), group()).await.unwrap();
     assert_eq!(planned(seen), 0, "what root's plan makes is there in nobody's");

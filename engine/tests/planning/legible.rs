@@ -10,9 +10,9 @@ use engine::plan::saved::{Command as Asked, FORMAT, Saved, VERSION};
 use engine::plan::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedTask, Row};
 use engine::report::legible::original;
 use engine::report::paint::Paint;
-use engine::report::{html, junit, markdown, plan_text};
-use modules::change::Action;
-use modules::value::Value;
+use engine::report::plan::{html, junit, markdown, text};
+use protocol::change::Action;
+use protocol::value::Value;
 use pulldown_cmark::{Event, Options, Parser, Tag};
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -183,8 +183,8 @@ fn plans_show_everything_and_nothing_acts() {
         let name: String = dice.text(8).chars().take(50).collect();
         let (name, content) = (if name.trim().is_empty() { "x".into() } else { name }, dice.text(40));
         let plan = plan(&name, &content);
-        let style = plan_text::Style { paint: Paint { colour: false }, width: usize::MAX, all: false };
-        let text = plan_text::styled(&plan, style);
+        let style = text::Style { paint: Paint { colour: false }, width: usize::MAX, all: false };
+        let text = text::styled(&plan, style);
         assert_inert("text", &text);
         let lines = content.split('\n');
         // Short single-line content is shown next to the file name.

@@ -7,8 +7,8 @@
 
 use engine::inventory::Inventory;
 use engine::plan::saved::{self, Saved};
-use engine::source::{Place, Source};
-use engine::template::{Binding, Scope, Templates};
+use language::source::{Place, Source};
+use language::template::{Binding, Scope, Templates};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -128,7 +128,7 @@ impl Scope for Names {
             "name" => serde_json::json!("web-1"),
             _ => return None,
         };
-        Some(Binding::Value(modules::value::Value::from_json(&value)))
+        Some(Binding::Value(protocol::value::Value::from_json(&value)))
     }
     fn names(&self) -> Vec<String> {
         vec!["x".into(), "name".into()]
@@ -144,7 +144,7 @@ type Target = (&'static str, fn(&str, &Path), &'static [&'static str]);
 const TARGETS: [Target; 7] = [
     (
         "YAML",
-        |text, _| drop(engine::yaml::parse(&Source::new("site.yaml", text))),
+        |text, _| drop(language::yaml::parse(&Source::new("site.yaml", text))),
         &[
             "- hosts: web\n  vars: {a: &a [1, 0o7, 1:30], b: *a}\n  tasks:\n    - name: \"x\\u00e4\"\n      copy:\n        content: |2-\n            text\n        dest: /x\n",
             "a: !vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  3132\nb: !unsafe '{{ x }}'\nc: !!binary aGk=\n<<: {d: 2001-01-01}\n",
@@ -182,7 +182,7 @@ const TARGETS: [Target; 7] = [
     ),
     (
         "extra variables",
-        |text, _| drop(engine::vars::extra_vars(text.trim_start_matches('@'), &engine::vault::Vault::default())),
+        |text, _| drop(engine::vars::extra_vars(text.trim_start_matches('@'), &language::vault::Vault::default())),
         &["a=1 b='two words' c=\"x\\\"y\" d={{ x }}", "{\"a\": {\"b\": [1, 2]}}", "a=b=c d="],
     ),
     (

@@ -14,7 +14,7 @@ use std::sync::Arc;
 pub const HELD: usize = 8 << 20;
 
 #[doc(hidden)]
-pub use LargeContent as Bulk;
+pub use crate::compat::large_content::*;
 
 /// A cheaply cloneable byte buffer, or a slice of one.
 #[derive(Clone)]

@@ -9,6 +9,7 @@ pub mod accounts;
 mod calls;
 pub mod clients;
 pub mod command;
+mod compat;
 pub mod facts;
 pub mod files;
 pub mod firewall;
@@ -31,6 +32,8 @@ mod state_files;
 pub mod system;
 pub mod test_support;
 
+#[doc(hidden)]
+pub use crate::compat::*;
 pub use accounts::lookup::Names;
 pub use command::{Command, Output};
 pub use files::Files;
@@ -43,8 +46,6 @@ use overlay::guesses::Guesses;
 use protocol::change::Change;
 use protocol::ledger::Resource;
 use protocol::listing::Listing;
-#[doc(hidden)]
-pub use protocol::messages::Guarded;
 use protocol::messages::{PackageFiles, PendingHandler};
 use protocol::outcome::ModuleError;
 pub use rollback::RollbackState;
@@ -56,26 +57,6 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-
-// Import paths from release 0.1.0, kept for external users.
-#[doc(hidden)]
-pub use accounts::lookup as names;
-#[doc(hidden)]
-pub use clients::docker::build_context as context;
-#[doc(hidden)]
-pub use clients::{docker, http as web, zookeeper};
-#[doc(hidden)]
-pub use files::attributes::described as attributes;
-#[doc(hidden)]
-pub use files::edit::{crontabs, temporary, whole_file as edit};
-#[doc(hidden)]
-pub use formats::digest;
-#[doc(hidden)]
-pub use processes::{background as jobs, prompts as dialogue, shell_words as words, wait};
-#[doc(hidden)]
-pub use services::{init_scripts as init, systemd as units};
-#[doc(hidden)]
-pub use system::{kernel, mounts, settings};
 
 /// The reason why the ledger alone cannot check a task for drift: it stores only the hash of the
 /// content.

@@ -3,6 +3,7 @@
 pub mod arguments;
 pub mod byte_text;
 pub mod change;
+mod compat;
 pub mod hash_map;
 pub mod ledger;
 pub mod listing;

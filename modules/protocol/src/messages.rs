@@ -259,10 +259,7 @@ pub enum FromAgent {
 }
 
 #[doc(hidden)]
-pub use QueuePosition as Turn;
-
-#[doc(hidden)]
-pub use RollbackTimer as Guard;
+pub use crate::compat::messages::*;
 
 /// The state of a step when its run was interrupted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -317,9 +314,6 @@ pub struct PlanUse {
     pub whole: bool,
 }
 
-#[doc(hidden)]
-pub use RunIdentity as Claim;
-
 /// Identifies a run that changes hosts to other runs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunIdentity {
@@ -346,9 +340,6 @@ impl RunIdentity {
     }
 }
 
-#[doc(hidden)]
-pub use LockAnswer as Claimed;
-
 /// The result of an attempt to lock a host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LockAnswer {
@@ -366,9 +357,6 @@ pub struct LockAnswer {
     #[serde(default)]
     pub notices: Vec<String>,
 }
-
-#[doc(hidden)]
-pub use PendingHandler as Owed;
 
 /// A handler that was notified for a host of a play.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -434,9 +422,6 @@ pub enum Status {
     Refused,
 }
 
-#[doc(hidden)]
-pub use RetainedResource as Kept;
-
 /// A resource that is not removed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RetainedResource {
@@ -447,9 +432,6 @@ pub struct RetainedResource {
     /// True if it can never be removed, so the ledger stops tracking it.
     pub given_up: bool,
 }
-
-#[doc(hidden)]
-pub use RollbackState as Guarded;
 
 /// The state of a rollback timer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -42,7 +42,7 @@ impl Outcome {
 }
 
 #[doc(hidden)]
-pub use ModuleError as Halt;
+pub use crate::compat::outcome::*;
 
 /// Why a module did not finish.
 #[derive(Debug, Clone)]

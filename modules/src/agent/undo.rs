@@ -1,5 +1,4 @@
 //! Paths that earlier releases exported. Pruning is in [`host::ledger`].
 
 #[doc(hidden)]
-pub use protocol::messages::Kept;
-pub use protocol::messages::RetainedResource;
+pub use crate::compat::agent_undo::*;

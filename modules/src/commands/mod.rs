@@ -11,6 +11,4 @@ pub mod shell;
 pub mod wait_for;
 
 #[doc(hidden)]
-#[doc(hidden)]
-pub use host::processes::effects::Left;
-pub use host::processes::effects::{CommandEffects, left_by, left_by_task};
+pub use crate::compat::commands::*;

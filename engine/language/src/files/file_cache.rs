@@ -2,7 +2,7 @@
 //! changes.
 
 use crate::diagnostic::Result;
-use modules::host::files::Stamp;
+use host::files::Stamp;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};

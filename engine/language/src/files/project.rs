@@ -33,7 +33,7 @@ impl Project {
         if standing.iter().any(|one| one.name.is_none()) {
             let roots = standing.iter().map(|one| one.root.display().to_string()).collect::<Vec<_>>().join("\n");
             let text = format!("{}\n{roots}", rustix::system::uname().nodename().to_string_lossy());
-            let clone = modules::host::digest::content(text.as_bytes()).chars().take(16).collect();
+            let clone = host::formats::digest::content(text.as_bytes()).chars().take(16).collect();
             return Project { name: by_folder, formerly: Vec::new(), clone: Some(clone) };
         }
         let name = named(&|one| format!("{}/{}", one.name.as_deref().unwrap_or_default(), one.path));

@@ -2,7 +2,7 @@
 //! lists of pairs so that keys keep their types.
 
 use super::{Kind, Plugin, Question, Work};
-use modules::value::{Map, Value};
+use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
 use std::path::Path;
 
@@ -36,7 +36,7 @@ pub(super) enum Answer {
 
 /// Parses a line from the Python process; `None` if it is not a valid message.
 pub(super) fn said(line: &str) -> Option<Answer> {
-    let message: Json = modules::value::json(line).ok()?;
+    let message: Json = protocol::value::json(line).ok()?;
     let parts: Vec<Value> = message.as_array()?.iter().map(decoded).collect();
     let text = |at: usize| parts.get(at).and_then(Value::as_str).map(str::to_owned);
     let list = |at: usize| parts.get(at).and_then(Value::as_list).unwrap_or_default().to_vec();

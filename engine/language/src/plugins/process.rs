@@ -5,7 +5,7 @@ use super::messages::{self, Answer};
 use super::stand_ins::{self, is_package};
 use super::{Answers, Trouble};
 use crate::collections::installed;
-use modules::value::Value;
+use protocol::value::Value;
 use serde_json::Value as Json;
 use std::cell::RefCell;
 use std::io::{BufRead, BufReader, Write};

@@ -1,9 +1,9 @@
 //! Python's ordering of values.
 
 use super::datetime::Temporal;
-use modules::value::Value;
 use num_bigint::BigInt;
 use num_traits::FromPrimitive;
+use protocol::value::Value;
 use std::cmp::Ordering;
 
 /// Compares values as Python does. Values that Python cannot compare are ordered by their string

@@ -9,7 +9,7 @@ use crate::template::values::errors::refuse;
 use crate::template::values::{frame, integers};
 use minijinja::value::{DynObject, Object, ObjectRepr, from_args};
 use minijinja::{Error, ErrorKind, State, Value as JinjaValue};
-use modules::value::Value;
+use protocol::value::Value;
 use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;

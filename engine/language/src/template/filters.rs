@@ -19,7 +19,7 @@ use containers::{dicts, json_query, keys, lists, random, select, sets};
 use formats::{certificates, json, masking, vaults, yaml};
 use minijinja::value::{Rest, ValueKind, ValueOrKwargs};
 use minijinja::{Environment, Error, State, Value as JinjaValue};
-use modules::value::Value;
+use protocol::value::Value;
 use text::{encoding, paths, patterns, strings};
 
 const DATA_FILTERS: &[&[(&str, DataFilter)]] = &[

@@ -18,7 +18,7 @@ use crate::diagnostic::Diagnostic;
 use crate::source::{Place, Source};
 use crate::yaml::{Data, Node, parse};
 use indexmap::IndexMap;
-use modules::value::Value;
+use protocol::value::Value;
 use std::path::PathBuf;
 use std::sync::Arc;
 

@@ -15,9 +15,9 @@ use super::values::{comparison, frame, integers, sequences, taint, unicode};
 use crate::plugins::Kind;
 use minijinja::value::{Rest, ValueKind, ValueOrKwargs};
 use minijinja::{Environment, Error, ErrorKind, Value as JinjaValue};
-use modules::value::Value;
 use num_bigint::BigInt;
 use num_integer::Integer;
+use protocol::value::Value;
 use std::cmp::Ordering;
 use std::path::PathBuf;
 

@@ -22,7 +22,7 @@ use crate::diagnostic::{Diagnostic, Kind, Result};
 use crate::plugins::{Kind as PluginKind, Plugin};
 use crate::yaml::Node;
 use minijinja::{Error, Value as JinjaValue};
-use modules::value::Value;
+use protocol::value::Value;
 use std::sync::Arc;
 
 /// The input of a lookup.

@@ -6,7 +6,7 @@ pub(crate) mod guess;
 pub(crate) mod omit;
 
 use crate::yaml::Node;
-use modules::value::Value;
+use protocol::value::Value;
 use std::path::PathBuf;
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! The secrets that the `register_secret` and `mask_secrets` filters use.
 
 use super::{Vault, locked};
-use modules::value::Value;
+use protocol::value::Value;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;

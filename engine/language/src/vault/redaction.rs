@@ -2,7 +2,7 @@
 
 use super::Vault;
 use crate::diagnostic::Diagnostic;
-use modules::value::{Value, python_quoted};
+use protocol::value::{Value, python_quoted};
 
 /// The placeholder for a redacted secret.
 pub const REDACTED: &str = "(sensitive)";

@@ -2,7 +2,7 @@
 
 use crate::diagnostic::{Diagnostic, Result};
 use crate::source::{Place, Source};
-use modules::value::Value;
+use protocol::value::Value;
 use services::sops::{metadata, opened};
 use services::{Environment, Failure};
 use std::path::Path;
@@ -107,7 +107,7 @@ fn value_at(value: &Value, way: &str) -> Option<Value> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use modules::value::Map;
+    use protocol::value::Map;
 
     #[test]
     fn ways_into_a_file() {

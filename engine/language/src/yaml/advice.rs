@@ -168,7 +168,7 @@ pub(super) fn duplicate(key: &Node, first: &Node) -> Diagnostic {
 pub(super) fn unknown_tag(tag: &str, place: &Place) -> Diagnostic {
     let shown = tag.strip_prefix("tag:yaml.org,2002:").map_or_else(|| tag.to_owned(), |name| format!("!!{name}"));
     let complaint = Diagnostic::input(format!("unknown YAML tag `{shown}`")).at(place);
-    match modules::args::nearest(&shown, ["!vault", "!unsafe", "!!str", "!!int", "!!float", "!!bool", "!!binary"]) {
+    match modules::shared_arguments::nearest(&shown, ["!vault", "!unsafe", "!!str", "!!int", "!!float", "!!bool", "!!binary"]) {
         Some(name) => complaint.hint(format!("did you mean `{name}`?")),
         None => complaint.hint("quote the value if the `!` belongs to it"),
     }

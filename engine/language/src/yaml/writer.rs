@@ -3,8 +3,8 @@
 use crate::python::datetime::Temporal;
 use crate::python::order::order;
 use libyaml_safer::{Break, Emitter, Encoding, Event, MappingStyle, ScalarStyle, SequenceStyle, VersionDirective};
-use modules::value::{Map, Value, python_float};
 use protocol::byte_text;
+use protocol::value::{Map, Value, python_float};
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 

@@ -5,11 +5,11 @@ mod types;
 
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
-use crate::error::{Diagnostic, Result};
-use crate::template::{Binding, Scope};
 use crate::vars::HostScope;
-use modules::args::FromValue;
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Result};
+use language::template::{Binding, Scope};
+use modules::shared_arguments::FromValue;
+use protocol::value::{Map, Value};
 use std::collections::BTreeSet;
 
 /// Validates the arguments provided by the task, falling back to the variables named in the spec.
@@ -37,7 +37,7 @@ pub(crate) fn validate(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> 
     let mut errors = Vec::new();
     Level { options, path: &[] }.check(&mut provided, &mut errors);
     // Error messages quote values, including secrets too short to be redacted from other output.
-    let redact = |error: String| secrets.texts().fold(error, |error, secret| error.replace(secret, crate::vault::REDACTED));
+    let redact = |error: String| secrets.texts().fold(error, |error, secret| error.replace(secret, language::vault::REDACTED));
     let errors: Vec<String> = errors.into_iter().map(redact).collect();
     let mut returns = Map::default();
     returns.insert("validate_args_context".into(), args.get("validate_args_context").cloned().unwrap_or_else(|| Map::default().into()));

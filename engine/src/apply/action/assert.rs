@@ -5,14 +5,14 @@ use crate::apply::module::arguments::defaults::defaults;
 use crate::apply::module::arguments::not_a_dictionary;
 use crate::apply::outcome::QUIET;
 use crate::apply::outcome::action_result::ActionResult;
-use crate::error::{Diagnostic, Kind, Result};
 use crate::playbook::Vars;
-use crate::source::Place;
-use crate::template::{Binding, Condition, Scope, lone};
 use crate::vars::HostScope;
-use crate::yaml::{Data, Node};
-use modules::args::FromValue;
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::source::Place;
+use language::template::{Binding, Condition, Scope, lone};
+use language::yaml::{Data, Node};
+use modules::shared_arguments::FromValue;
+use protocol::value::{Map, Value};
 
 const ARGUMENTS: [&str; 5] = ["that", "fail_msg", "msg", "success_msg", "quiet"];
 

@@ -2,12 +2,12 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
-use crate::error::{Diagnostic, Kind, Result};
 use crate::playbook::Vars;
-use crate::template::{Binding, OMIT, Scope, reads_variables};
 use crate::vars::HostScope;
-use crate::yaml::{Data, Node};
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::template::{Binding, OMIT, Scope, reads_variables};
+use language::yaml::{Data, Node};
+use protocol::value::{Map, Value};
 
 /// Returns a task argument in its unrendered form.
 fn written<'a>(args: &'a Vars, name: &str) -> Option<&'a Node> {

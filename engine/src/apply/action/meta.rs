@@ -4,10 +4,10 @@ use crate::apply::context::TaskContext;
 use crate::apply::module::target::target;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::progress::{HostExit, Progress};
-use crate::error::{Diagnostic, Result};
 use crate::playbook::controller_actions::META;
 use crate::vars::HostScope;
-use modules::value::Map;
+use language::diagnostic::{Diagnostic, Result};
+use protocol::value::Map;
 
 /// Runs `meta` for one host.
 pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
@@ -75,7 +75,7 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
 /// Returns the result of a `meta` task whose condition is false, or `None` if the action ignores
 /// conditions.
 pub(crate) fn skipped(ctx: &TaskContext<'_>) -> Option<Map> {
-    let what = ctx.task.action.free_form.as_ref().and_then(crate::yaml::Node::as_str).unwrap_or_default();
+    let what = ctx.task.action.free_form.as_ref().and_then(language::yaml::Node::as_str).unwrap_or_default();
     let host = ctx.host;
     let instead = match what {
         "flush_handlers" => format!("not running handlers for {host}"),

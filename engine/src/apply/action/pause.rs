@@ -2,11 +2,11 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
-use crate::error::Result;
 use crate::event::Event;
 use crate::report::{legible, terminal};
-use modules::args::FromValue;
-use modules::value::{Map, Value};
+use language::diagnostic::Result;
+use modules::shared_arguments::FromValue;
+use protocol::value::{Map, Value};
 use std::io::IsTerminal;
 use std::time::Duration;
 

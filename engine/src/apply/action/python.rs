@@ -9,16 +9,16 @@ use crate::apply::module::{external, on_host};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
-use crate::error::Result;
 use crate::event::{Changed, Status};
 use crate::playbook::{known_module, library, short_name, unknown_module};
-use crate::plugins::{Plugin, Question, Work};
 use crate::transport::ConnectionKind;
 use crate::vars::HostScope;
 use crate::vars::prediction::must_not_execute;
-use modules::args::FromValue;
-use modules::change::{Action, Change};
-use modules::value::{Map, Value};
+use language::diagnostic::Result;
+use language::plugins::{Plugin, Question, Work};
+use modules::shared_arguments::FromValue;
+use protocol::change::{Action, Change};
+use protocol::value::{Map, Value};
 use std::sync::mpsc;
 use tokio::sync::mpsc::unbounded_channel;
 
@@ -71,7 +71,9 @@ async fn run_plugin(ctx: &TaskContext<'_>, scope: &HostScope, plugin: Plugin, ar
         // If the plugin has exited in the meantime, its own result reports that.
         let _ = answer.send(Box::pin(parts.answer(ctx, scope, question)).await);
     }
-    let result = talk.await.unwrap_or_else(|e| Err(Box::new(crate::error::Diagnostic::new(crate::error::Kind::System, e.to_string()))));
+    let result = talk
+        .await
+        .unwrap_or_else(|e| Err(Box::new(language::diagnostic::Diagnostic::new(language::diagnostic::Kind::System, e.to_string()))));
     let covered = Redactor::of(&parts.secrets, ctx.run.templates.vault());
     covered.done(parts.end(ctx, scope, &name, result))
 }

@@ -6,12 +6,12 @@ use crate::apply::module::request::folder;
 use crate::apply::module::target::target;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
-use crate::error::{Diagnostic, Kind, Result};
 use crate::event::{Changed, Status};
 use crate::vars::HostScope;
-use modules::args::FromValue;
-use modules::change::{Action, Change};
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use modules::shared_arguments::FromValue;
+use protocol::change::{Action, Change};
+use protocol::value::{Map, Value};
 use std::time::{Duration, Instant};
 
 /// `raw`: passes a command line unchanged to the host's shell.

@@ -6,13 +6,13 @@ use crate::apply::module::journal;
 use crate::apply::module::target::target;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::connection_options::Target;
-use crate::error::Result;
 use crate::event::{Changed, Status};
 use crate::transport::{Connection, ConnectionKind};
 use crate::vars::HostScope;
-use modules::args::FromValue;
-use modules::change::{Action, Change};
-use modules::value::{Map, Value};
+use language::diagnostic::Result;
+use modules::shared_arguments::FromValue;
+use protocol::change::{Action, Change};
+use protocol::value::{Map, Value};
 use std::time::{Duration, Instant};
 
 const BOOT_ID_COMMAND: &str = "cat /proc/sys/kernel/random/boot_id";
@@ -68,7 +68,7 @@ impl RebootArgs {
     /// Returns the shell command that reboots the host. It prints nothing, and exits with 127 if
     /// `shutdown` is not found.
     fn line(&self) -> String {
-        let quoted = modules::host::command::quoted;
+        let quoted = host::command::quoted;
         if let Some(command) = &self.command {
             return command.clone();
         }

@@ -6,14 +6,14 @@ use crate::apply::module::on_target;
 use crate::apply::module::target::{delegate, here, target};
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::connection_options::{ConnectionOptions, Target};
-use crate::error::Result;
 use crate::event::Status;
-use crate::template::Scope;
 use crate::transport::{Become, ConnectionKind, remote_shell};
 use crate::vars::HostScope;
-use modules::args::FromValue;
-use modules::change::{Action, Change};
-use modules::value::{Map, Value};
+use language::diagnostic::Result;
+use language::template::Scope;
+use modules::shared_arguments::FromValue;
+use protocol::change::{Action, Change};
+use protocol::value::{Map, Value};
 use std::path::Path;
 
 /// Adds the connection details of the task's host to the arguments, and runs the module on the

@@ -1,10 +1,10 @@
 //! The handlers that a task notifies.
 
 use super::TaskContext;
-use crate::error::Result;
 use crate::vars::HostScope;
-use crate::yaml::{Data, Node};
-use modules::wire::PendingHandler;
+use language::diagnostic::Result;
+use language::yaml::{Data, Node};
+use protocol::messages::PendingHandler;
 
 impl TaskContext<'_> {
     /// Returns true if the task may notify handlers.
@@ -20,7 +20,7 @@ impl TaskContext<'_> {
         if let Some(node) = self.task.notify.as_ref().or(self.inherited.notify.last()) {
             let value = self.run.templates.value(node, &scope.shared())?;
             match value.as_list() {
-                _ if value.first_unknown().is_some() || value.as_str() == Some(crate::template::OMIT) => {}
+                _ if value.first_unknown().is_some() || value.as_str() == Some(language::template::OMIT) => {}
                 Some(list) => names.extend(list.iter().map(|v| (v.reveal().to_string(), node.clone()))),
                 None => names.push((value.reveal().to_string(), node.clone())),
             }

@@ -1,12 +1,12 @@
 //! Evaluates task keywords such as `when`, `no_log`, `timeout` and `ignore_errors`.
 
 use super::TaskContext;
-use crate::error::{Diagnostic, Kind, Result};
-use crate::template::Condition;
 use crate::vars::HostScope;
-use crate::yaml::Node;
-use modules::args::FromValue;
-use modules::value::{Value, python_quoted};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::template::Condition;
+use language::yaml::Node;
+use modules::shared_arguments::FromValue;
+use protocol::value::{Value, python_quoted};
 use std::time::Duration;
 
 impl TaskContext<'_> {
@@ -70,7 +70,7 @@ impl TaskContext<'_> {
     pub(crate) fn given(&self, keyword: &str, scope: &HostScope) -> Result<Option<(Value, &Node)>> {
         for node in self.inherited.others.get(keyword).into_iter().flatten().rev() {
             let value = self.keyword(node, keyword, scope)?;
-            if value.as_str() != Some(crate::template::OMIT) {
+            if value.as_str() != Some(language::template::OMIT) {
                 return Ok(Some((value, node)).filter(|(value, _)| !matches!(value, Value::Null)));
             }
         }

@@ -2,12 +2,12 @@
 
 use super::TaskContext;
 use crate::apply::run::access::ALLOW_LOCKOUT;
-use crate::error::{Diagnostic, Result};
-use crate::template::{Binding, Scope};
 use crate::transport::Connection;
 use crate::vars::HostScope;
-use modules::args::FromValue;
-use modules::value::Value;
+use language::diagnostic::{Diagnostic, Result};
+use language::template::{Binding, Scope};
+use modules::shared_arguments::FromValue;
+use protocol::value::Value;
 
 impl TaskContext<'_> {
     /// Records that this run provides no information about the task's resources.

@@ -5,8 +5,8 @@ use crate::event::TaskName;
 use crate::graph::Step;
 use crate::playbook::Task;
 use crate::vars::HostScope;
-use crate::yaml::Node;
-use modules::value::Value;
+use language::yaml::Node;
+use protocol::value::Value;
 use std::sync::Arc;
 
 /// Returns the name of a step's task on a host. The name is cached if it is the same on all hosts.
@@ -27,7 +27,7 @@ pub(crate) fn task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostSc
 fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) -> Arc<TaskName> {
     let written = task.name.as_ref().map(|node| {
         let rendered = run.templates.value(node, &scope.shared()).ok().filter(|v| v.first_unknown().is_none());
-        let rendered = rendered.map(|v| if v.as_str() == Some(crate::template::OMIT) { Value::str("") } else { v });
+        let rendered = rendered.map(|v| if v.as_str() == Some(language::template::OMIT) { Value::str("") } else { v });
         rendered.map_or_else(|| node.as_str().unwrap_or_default().to_string(), |v| v.redacted().to_string())
     });
     let called = || match step.module() {
@@ -62,7 +62,7 @@ fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) 
 /// Returns true if `no_log` is definitely off for a step.
 fn is_loggable(run: &Run, step: &Step) -> bool {
     match step.context.nearest("no_log") {
-        Some(node) => matches!(node.data(), crate::yaml::Data::Bool(false)),
+        Some(node) => matches!(node.data(), language::yaml::Data::Bool(false)),
         None => !run.settings.no_log,
     }
 }

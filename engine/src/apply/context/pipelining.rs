@@ -10,7 +10,7 @@ use crate::graph::{Step, StepKind};
 use crate::playbook::controller_actions::Trait;
 use crate::playbook::{Task, controller_actions, short_name};
 use crate::vars::{ExpectedEffects, ExpectedFacts};
-use crate::yaml::{Data, Node};
+use language::yaml::{Data, Node};
 use modules::module::Effects;
 use std::sync::atomic::Ordering;
 

@@ -2,10 +2,10 @@
 
 use super::TaskContext;
 use crate::apply::outcome::TaskOutcome;
-use crate::error::{Diagnostic, Kind};
 use crate::event::Status;
 use crate::vars::{HostScope, TaskResults, lock};
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Kind};
+use protocol::value::{Map, Value};
 use std::sync::Arc;
 
 impl TaskContext<'_> {

@@ -6,7 +6,7 @@ use crate::apply::run::redaction::Redactor;
 use crate::apply::run::review::{REFUSED, Reviewer};
 use crate::playbook::short_name;
 use crate::vars::HostScope;
-use modules::change::Change;
+use protocol::change::Change;
 use std::sync::Arc;
 
 /// State shared by every request that one attempt of a task sends, including requests from nested

@@ -7,8 +7,8 @@ use crate::apply::run::connection_options::Target;
 use crate::apply::run::selection::only;
 use crate::event::{Changed, Status};
 use crate::vars::lock;
-use modules::change::{Change, Named};
-use modules::wire::Response;
+use protocol::change::{Change, Named};
+use protocol::messages::Response;
 
 impl TaskContext<'_> {
     /// Returns the resources of the task's host that `--target` limits the run to, or `None` if there is no limit, as for every handler.

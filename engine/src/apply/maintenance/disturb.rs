@@ -5,9 +5,9 @@ use super::ledgers::UserLedger;
 use crate::apply::outcome::action_result::performed;
 use crate::apply::run::Run;
 use crate::event::Status;
-use modules::change::Change;
-use modules::value::{Map, Value};
-use modules::wire::{Request, Undo};
+use protocol::change::Change;
+use protocol::messages::{Request, Undo};
+use protocol::value::{Map, Value};
 
 /// The deliberate changes made to one host.
 #[derive(Debug, Clone)]
@@ -29,7 +29,7 @@ impl Run {
         for (host, kept) in ledgers {
             let mut disturbed = Disturbed { host: host.clone(), changes: Vec::new(), troubles: Vec::new() };
             for UserLedger { content: kept, login: (connection, user), .. } in kept.into_iter().flat_map(|ledgers| ledgers.users) {
-                let is_own = |task: &&modules::ledger::Task| {
+                let is_own = |task: &&protocol::ledger::Task| {
                     task.host == host && task.dropped.is_none() && self.settings.project.as_ref() == Some(&task.project)
                 };
                 // Process the newest task first, so that its dependencies still exist.

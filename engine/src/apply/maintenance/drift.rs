@@ -7,11 +7,11 @@ use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::redaction::Redactor;
-use crate::error::{Diagnostic, Kind, Result};
 use crate::event::{Changed, Event, Status, TaskResult};
-use modules::change::{Action, Change, Named};
-use modules::host::ledger::{DriftReport, Query, TaskDrift};
-use modules::wire::PendingHandler;
+use host::ledger::{DriftReport, Query, TaskDrift};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::change::{Action, Change, Named};
+use protocol::messages::PendingHandler;
 use serde::Serialize;
 use std::sync::Arc;
 

@@ -3,10 +3,10 @@
 use crate::apply::run::Run;
 use crate::apply::run::records::former_names::recognised;
 use crate::apply::run::records::queries::Login;
-use crate::error::{Diagnostic, Kind, Result};
 use crate::remote::HostLedger;
-use modules::host::ledger::{Query, Summary};
-use modules::ledger::Ledger;
+use host::ledger::{Query, Summary};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::ledger::Ledger;
 use std::collections::BTreeSet;
 
 /// The ledger of one user.

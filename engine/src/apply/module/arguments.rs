@@ -8,15 +8,15 @@ pub(crate) mod invocation;
 pub(crate) mod packages;
 
 use crate::apply::context::TaskContext;
-use crate::error::{Diagnostic, Result};
 use crate::playbook::{library, short_name};
-use crate::source::Place;
-use crate::template::OMIT;
 use crate::vars::HostScope;
-use crate::yaml::Node;
 use defaults::defaults;
-use modules::args::ArgumentError;
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Result};
+use language::source::Place;
+use language::template::OMIT;
+use language::yaml::Node;
+use modules::shared_arguments::ArgumentError;
+use protocol::value::{Map, Value};
 
 /// Returns the module name, which may be a template: `action: "{{ … }}"`.
 pub(crate) fn module_called(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<String> {
@@ -24,7 +24,7 @@ pub(crate) fn module_called(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     if !written.contains("{{") {
         return Ok(written.clone());
     }
-    let node = Node::new(ctx.task.action.place.clone(), crate::yaml::Data::Str(written.as_str().into()));
+    let node = Node::new(ctx.task.action.place.clone(), language::yaml::Data::Str(written.as_str().into()));
     let value = ctx.run.templates.value(&node, &scope.shared())?;
     Ok(value.to_string())
 }
@@ -42,7 +42,7 @@ pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map>
             (None, Some(what)) => {
                 args.insert("_raw_params".into(), Value::unknown(what));
             }
-            (None, None) if value.as_str() == Some(crate::template::OMIT) => {}
+            (None, None) if value.as_str() == Some(language::template::OMIT) => {}
             (None, None) if library::takes_free_text(&called, &ctx.inherited.collections()) => {
                 args.insert("_raw_params".into(), value);
             }
@@ -56,7 +56,7 @@ pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map>
     for (name, node) in &action.args {
         let value = render(name, node)?;
         let name = match name.contains("{{") {
-            true => run.templates.value(&Node::new(node.place().clone(), crate::yaml::Data::Str(name.as_str().into())), &shared)?,
+            true => run.templates.value(&Node::new(node.place().clone(), language::yaml::Data::Str(name.as_str().into())), &shared)?,
             false => Value::str(name),
         };
         args.insert(name, value);
@@ -76,7 +76,7 @@ pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map>
 
 /// Builds the error for an arguments template that does not yield a dictionary.
 pub(crate) fn not_a_dictionary(value: &Value, place: &Place, module: &str) -> Box<Diagnostic> {
-    let summary = format!("the arguments must be a dictionary, not {}", crate::error::with_article(value.type_name()));
+    let summary = format!("the arguments must be a dictionary, not {}", language::diagnostic::with_article(value.type_name()));
     let said = format!("Task args must resolve to a 'dict' not '{}'.", value.python_type());
     Box::new(task_args_error(Diagnostic::input(summary).at(place).said(said), module))
 }

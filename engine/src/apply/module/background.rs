@@ -10,13 +10,13 @@ use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::{ActionResult, performed};
 use crate::apply::run::connection_options::{Target, variable};
 use crate::apply::run::redaction::Redactor;
-use crate::error::{Kind, Result};
 use crate::event::{Changed, Notice, Status};
 use crate::vars::HostScope;
-use modules::change::{Action, Change};
-use modules::host::jobs::{FOLDER, STARTER};
-use modules::value::{Map, Value};
-use modules::wire::{Response, Step};
+use host::processes::background::{FOLDER, STARTER};
+use language::diagnostic::{Kind, Result};
+use protocol::change::{Action, Change};
+use protocol::messages::{Response, Step};
+use protocol::value::{Map, Value};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 

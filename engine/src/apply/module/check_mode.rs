@@ -2,12 +2,12 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
-use crate::error::{Diagnostic, Result};
 use crate::event::{Changed, Status};
 use crate::vars::HostScope;
 use crate::vars::prediction::must_not_execute;
-use modules::args::FromValue;
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Result};
+use modules::shared_arguments::FromValue;
+use protocol::value::{Map, Value};
 
 /// The reason shown when a plan does not execute a task, leaving its result unknown.
 pub(crate) const NOT_IN_CHECK_MODE: &str = "not run in a plan, because it depends on ansible_check_mode";

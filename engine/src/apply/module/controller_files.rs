@@ -3,14 +3,14 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::run::connection_options::Target;
-use crate::source::planned;
 use crate::transport::ConnectionKind;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use modules::change::{Action, Change};
-use modules::host::files::content::wanted::parse_shown_digest;
-use modules::value::{Map, Value};
-use modules::wire::{Request, Response, Status};
+use host::files::content::wanted::parse_shown_digest;
+use language::files::planned;
+use protocol::change::{Action, Change};
+use protocol::messages::{Request, Response, Status};
+use protocol::value::{Map, Value};
 use std::io;
 use std::path::Path;
 
@@ -46,7 +46,7 @@ impl CommandWords {
             return None;
         }
         let is_command = matches!(module, "command" | "shell" | "raw");
-        let leaves = !is_command || !modules::commands::left_by_task(module, args).is_nothing();
+        let leaves = !is_command || !host::processes::effects::left_by_task(module, args).is_nothing();
         leaves.then(|| CommandWords(Value::from(args.clone()).to_json().to_string()))
     }
 }

@@ -2,12 +2,12 @@
 
 use super::check_mode::may_change;
 use crate::apply::context::TaskContext;
-use crate::error::{Diagnostic, Kind, Result};
 use crate::playbook::controller_actions::Trait;
 use crate::playbook::{controller_actions, short_name};
 use crate::vars::HostScope;
-use crate::yaml::Node;
-use modules::value::{GAP, Value};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::yaml::Node;
+use protocol::value::{GAP, Value};
 
 /// In a plan, renders an `environment` dictionary with a placeholder for each value that is known
 /// only after apply. Returns `None` if `node` is not a literal dictionary or a value fails to
@@ -58,9 +58,10 @@ pub(crate) fn environment(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<(V
             match dictionary.as_map() {
                 Some(map) => all.extend(map.iter().map(|(k, v)| (k.to_string(), v.reveal().to_string()))),
                 None if matches!(dictionary, Value::Null)
-                    || dictionary.as_str().is_some_and(|s| s.is_empty() || s == crate::template::OMIT) => {}
+                    || dictionary.as_str().is_some_and(|s| s.is_empty() || s == language::template::OMIT) => {}
                 None => {
-                    let summary = format!("`environment` must be a dictionary, not {}", crate::error::with_article(dictionary.type_name()));
+                    let summary =
+                        format!("`environment` must be a dictionary, not {}", language::diagnostic::with_article(dictionary.type_name()));
                     return Err(Box::new(Diagnostic::input(summary).at(node.place())));
                 }
             }

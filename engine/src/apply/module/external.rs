@@ -7,17 +7,17 @@ use crate::apply::context::TaskContext;
 use crate::apply::outcome::UNKNOWN_RESULT;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
-use crate::error::{Diagnostic, Kind, Result};
 use crate::event::{Changed, Status};
 use crate::plan::compare::ARGUMENTS_FIELD;
 use crate::playbook::library;
-use crate::plugins::stand_ins;
-use crate::source::unreadable;
-use crate::template::{Binding, Scope};
 use crate::vars::HostScope;
 use crate::vars::prediction::{mark_dependent, must_not_execute};
-use modules::change::{Action, Change};
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::files::unreadable;
+use language::plugins::stand_ins;
+use language::template::{Binding, Scope};
+use protocol::change::{Action, Change};
+use protocol::value::{Map, Value};
 use std::collections::BTreeMap;
 use std::io::{Cursor, Write};
 use std::path::{Path, PathBuf};
@@ -48,7 +48,7 @@ fn kind(source: &[u8]) -> &'static str {
 
 /// Runs the module at `path` on the task's host.
 pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, path: &Path, args: Map) -> Result<ActionResult> {
-    let source = crate::source::inputs::read(path).map_err(|e| unreadable(path, &e))?;
+    let source = language::files::inputs::read(path).map_err(|e| unreadable(path, &e))?;
     let kind = kind(&source);
     let name = library::plain_name(name);
     let aware = (kind == "packed" || String::from_utf8_lossy(&source).contains("check_mode")) && !must_not_execute();

@@ -3,13 +3,13 @@
 use super::environment::environment;
 use crate::apply::context::TaskContext;
 use crate::apply::run::connection_options::Target;
-use crate::error::Result;
 use crate::vars::HostScope;
 use hmac::{Hmac, Mac};
-use modules::host::jobs::STARTER;
-use modules::ledger::Record;
-use modules::value::{Map, Value};
-use modules::wire::{Request, Response, Step};
+use host::processes::background::STARTER;
+use language::diagnostic::Result;
+use protocol::ledger::Record;
+use protocol::messages::{Request, Response, Step};
+use protocol::value::{Map, Value};
 use serde::{Serialize, Serializer};
 use sha2::{Digest, Sha256};
 use std::borrow::Cow;
@@ -35,7 +35,7 @@ pub(crate) fn step(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args:
     }
     let said = format!("{}\n{module}\n{}\n{environment:?}", ctx.name.name, Value::from(args).revealed().to_json());
     // A plain digest could be used to guess a secret, so use an HMAC with the user's key.
-    let own = if secret { modules::host::own_key() } else { None };
+    let own = if secret { host::own_key() } else { None };
     if secret && own.is_none() {
         return Ok(None);
     }

@@ -3,12 +3,12 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::run::connection_options::Target;
-use crate::error::{Diagnostic, Kind, Result};
 use crate::event::Event;
 use crate::vars::HostScope;
-use crate::yaml::Data;
-use modules::host::RollbackState;
-use modules::wire::{Request, Response, RollbackTimer};
+use host::RollbackState;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::yaml::Data;
+use protocol::messages::{Request, Response, RollbackTimer};
 use std::time::{Duration, Instant};
 
 /// The delay between connection attempts.

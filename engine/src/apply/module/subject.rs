@@ -6,9 +6,9 @@ use crate::apply::outcome::action_result::ActionResult;
 use crate::event::Status;
 use crate::playbook::controller_actions::{self, Trait};
 use crate::vars::HostScope;
-use crate::yaml::Node;
-use modules::change::{Action, Change};
-use modules::value::{GAP, Map, Value};
+use language::yaml::Node;
+use protocol::change::{Action, Change};
+use protocol::value::{GAP, Map, Value};
 
 /// The arguments that may name the subject, in order of preference.
 const SUBJECT_ARGUMENTS: [&str; 9] = ["path", "dest", "name", "pkg", "url", "src", "_raw_params", "cmd", "argv"];

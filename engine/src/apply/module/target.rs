@@ -3,11 +3,11 @@
 use crate::apply::context::TaskContext;
 use crate::apply::run::connection_options;
 use crate::apply::run::connection_options::{ConnectionOptions, Target};
-use crate::error::{Diagnostic, Result};
 use crate::graph::check::has_template;
 use crate::transport::{Connection, ConnectionKind};
 use crate::vars::HostScope;
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Result};
+use protocol::value::{Map, Value};
 
 /// Resolves where a task runs: the connection to its host or its `delegate_to` host, and the `become` user.
 pub(crate) fn target(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Target> {
@@ -53,7 +53,7 @@ pub(crate) fn delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Optio
         _ if ctx.task.action.local => Ok(Some("localhost".to_string())),
         Some(node) => {
             let value = ctx.keyword(node, "delegate_to", &scope.as_told())?;
-            Ok(Some(value.reveal().to_string()).filter(|v| v != crate::template::OMIT && !v.is_empty()))
+            Ok(Some(value.reveal().to_string()).filter(|v| v != language::template::OMIT && !v.is_empty()))
         }
         None => Ok(None),
     }

@@ -1,10 +1,10 @@
 //! The result of an action or module, before `changed_when` and `failed_when` are applied.
 
-use crate::error::{Diagnostic, Kind};
 use crate::event::{Changed, Status};
-use modules::change::Change;
-use modules::value::{Map, Value};
-use modules::wire::{Earlier, Response, Status as WireStatus};
+use language::diagnostic::{Diagnostic, Kind};
+use protocol::change::Change;
+use protocol::messages::{Earlier, Response, Status as WireStatus};
+use protocol::value::{Map, Value};
 use std::sync::Arc;
 
 /// The host that the facts in a result belong to.

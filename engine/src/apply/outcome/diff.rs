@@ -1,7 +1,7 @@
 //! The `diff` key of results: the content before and after a change, in Ansible's format.
 
-use modules::change::{Action as ChangeAction, Change};
-use modules::value::Value;
+use protocol::change::{Action as ChangeAction, Change};
+use protocol::value::Value;
 
 /// Modules whose `diff` is always a list, because they show content and attributes separately. For others, a single change is a dictionary.
 const LIST_DIFF_MODULES: [&str; 3] = ["copy", "template", "lineinfile"];
@@ -9,7 +9,7 @@ const LIST_DIFF_MODULES: [&str; 3] = ["copy", "template", "lineinfile"];
 /// Converts changes to `before` and `after` entries.
 pub(crate) fn diff(module: &str, changes: &[Change]) -> Value {
     let entry = |change: &Change| {
-        let text = |pick: fn(&modules::change::Field) -> &Value| -> Value {
+        let text = |pick: fn(&protocol::change::Field) -> &Value| -> Value {
             let content = change.fields.iter().find(|f| f.name == "content").map(pick);
             match content {
                 Some(Value::Null) | None if change.fields.iter().any(|f| f.name == "content") => "".into(),

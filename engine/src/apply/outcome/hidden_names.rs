@@ -2,8 +2,8 @@
 //! plan depends on them.
 
 use crate::vars::lock;
-use crate::vault::COVER;
-use modules::change::{Action, Change};
+use language::vault::REDACTED;
+use protocol::change::{Action, Change};
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 
@@ -12,7 +12,7 @@ static HIDDEN_NAMES: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Registers a change's command line, or its resource as messages name it (`the package nginx`), for redaction in all later messages.
 pub(crate) fn hide(change: &Change) {
-    if !change.name.is_empty() && change.name != COVER {
+    if !change.name.is_empty() && change.name != REDACTED {
         let line = if change.action == Action::Run { change.name.clone() } else { format!("the {} {}", change.kind, change.name) };
         lock(&HIDDEN_NAMES).insert(line);
     }
@@ -20,7 +20,7 @@ pub(crate) fn hide(change: &Change) {
 
 /// Redacts all hidden names in a string.
 pub(crate) fn covered(text: &str) -> String {
-    lock(&HIDDEN_NAMES).iter().rev().fold(text.to_owned(), |text, line| text.replace(line.as_str(), COVER))
+    lock(&HIDDEN_NAMES).iter().rev().fold(text.to_owned(), |text, line| text.replace(line.as_str(), REDACTED))
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use super::action_result::ActionResult;
 use crate::event::Status;
-use modules::value::Value;
+use protocol::value::Value;
 
 const MAX_LINES: usize = 2_000_000;
 

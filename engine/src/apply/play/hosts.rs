@@ -2,12 +2,12 @@
 
 use super::keyword;
 use crate::apply::run::Run;
-use crate::error::{Diagnostic, Result};
 use crate::inventory::Unmatched;
-use crate::template::Scope;
 use crate::vars::read;
-use crate::yaml::Node;
-use modules::value::Value;
+use language::diagnostic::{Diagnostic, Result};
+use language::template::Scope;
+use language::yaml::Node;
+use protocol::value::Value;
 use std::sync::Arc;
 
 /// Renders a play's `hosts` to one host pattern; a list is joined with commas.

@@ -4,12 +4,12 @@ use crate::apply::context::pipelining::turn_rule;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::turns::Ticket;
-use crate::error::Diagnostic;
 use crate::graph::dag::{Dag, Edge, Fragment, Hosts, Order, Strategy, Vertex};
 use crate::graph::dependencies::Needs;
 use crate::graph::scheduler::Growth;
 use crate::graph::{Step, StepKind, dag};
 use crate::vars::{HostScope, lock};
+use language::diagnostic::Diagnostic;
 use std::sync::Arc;
 
 /// Returns the extension of the graph that inserts these steps after the current node, before the nodes that wait for it.

@@ -7,10 +7,10 @@ mod other_accounts;
 use super::Run;
 use super::progress::HostExit;
 use super::records::queries::Login;
-use crate::error::{Diagnostic, Kind};
 use crate::transport::{Become, Connection};
 use crate::vars::lock;
-use modules::host::RollbackState;
+use host::RollbackState;
+use language::diagnostic::{Diagnostic, Kind};
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -86,7 +86,7 @@ impl Run {
     /// shell, where no agent works, are not checked.
     pub(in crate::apply) fn note_raw(&self, connection: &Connection, user: Option<&Become>, line: &str) {
         let has_shell = || user.is_some() || self.remotes.ways(&connection.host).iter().any(|(known, _)| known == connection);
-        if self.access(connection).is_some() && modules::host::may_decide_access(line) && has_shell() {
+        if self.access(connection).is_some() && host::may_decide_access(line) && has_shell() {
             self.access_changes.note(connection, user);
         }
     }

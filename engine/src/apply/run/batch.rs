@@ -18,7 +18,7 @@ use crate::vars::{PlayInstance, lock, write};
 use forced_handlers::ForcedHandlers;
 use handler_table::HandlerTable;
 use includes::IncludeRequests;
-use modules::value::Map;
+use protocol::value::Map;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};

@@ -3,14 +3,14 @@
 
 use super::Run;
 use super::settings::Settings;
-use crate::error::{Diagnostic, Result};
 use crate::graph::Context;
-use crate::template::{Binding, Scope};
 use crate::transport::container::{ContainerConnection, ContainerVariables};
 use crate::transport::{Become, Connection, ConnectionKind, Listening, Outward, Ssh, container, refuse_option_like, refuse_user};
 use crate::vars::HostScope;
-use modules::args::FromValue;
-use modules::value::Value;
+use language::diagnostic::{Diagnostic, Result};
+use language::template::{Binding, Scope};
+use modules::shared_arguments::FromValue;
+use protocol::value::Value;
 use std::time::Duration;
 
 /// The variables and keywords that determine a task's connection.
@@ -36,7 +36,7 @@ pub(crate) fn variable(run: &Run, scope: &HostScope, name: &str) -> Result<Optio
     if let Some(what) = value.first_unknown() {
         return Err(Box::new(Diagnostic::unknown(name, what)));
     }
-    Ok(Some(value).filter(|v| !matches!(v, Value::Null) && v.as_str() != Some(crate::template::OMIT)))
+    Ok(Some(value).filter(|v| !matches!(v, Value::Null) && v.as_str() != Some(language::template::OMIT)))
 }
 
 impl<'a> ConnectionOptions<'a> {
@@ -66,7 +66,7 @@ impl<'a> ConnectionOptions<'a> {
                 return Err(Box::new(Diagnostic::unknown(name, what)));
             }
             // `omit` defers to the enclosing block.
-            if value.as_str() != Some(crate::template::OMIT) {
+            if value.as_str() != Some(language::template::OMIT) {
                 return Ok(Some(value).filter(|v| !matches!(v, Value::Null)));
             }
         }

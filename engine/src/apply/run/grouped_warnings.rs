@@ -1,9 +1,9 @@
 //! Warnings that apply to several hosts. Each is printed once, with the host names.
 
 use crate::apply::run::Run;
-use crate::error::Diagnostic;
 use crate::vars::lock;
 use indexmap::{IndexMap, IndexSet};
+use language::diagnostic::Diagnostic;
 use std::sync::Mutex;
 
 /// The number of hosts listed in a shortened warning.

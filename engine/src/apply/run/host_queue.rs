@@ -8,8 +8,8 @@ use super::turns::{Ticket, TurnRule};
 use crate::graph::scheduler::Continuation;
 use crate::transport::{Become, Connection};
 use crate::vars::{ExpectedEffects, PendingView, lock};
-use modules::fast::HashMap;
-use modules::wire::Request;
+use protocol::hash_map::HashMap;
+use protocol::messages::Request;
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex, Weak};
@@ -315,7 +315,7 @@ impl QueueState {
 mod tests {
     use super::*;
     use futures::FutureExt;
-    use modules::value::Value;
+    use protocol::value::Value;
 
     fn release(slot: &QueueSlot, variables: &[(&str, Option<i64>)]) {
         let variables = variables.iter().map(|(name, value)| ((*name).to_string(), value.map(Value::Int))).collect();

@@ -3,8 +3,8 @@
 
 use super::redaction::Redactor;
 use crate::vars::lock;
-use modules::fast::HashMap;
-use modules::value::{Map, Value};
+use protocol::hash_map::HashMap;
+use protocol::value::{Map, Value};
 use std::sync::{Arc, Mutex};
 
 /// Every task is searched for these secrets, so their number must not grow with the size of a loop or of the fleet.

@@ -7,10 +7,10 @@
 
 use crate::graph::{Context, Step};
 use crate::playbook::Task;
-use crate::template::{Condition, Templates, guessing};
 use crate::vars::{Fleet, HostScope, PlayInstance, lock};
-use crate::yaml::Node;
-use modules::value::{Map, Value};
+use language::template::{Condition, Templates, guessing};
+use language::yaml::Node;
+use protocol::value::{Map, Value};
 use std::collections::{HashSet, VecDeque};
 use std::sync::{Arc, Mutex};
 
@@ -131,7 +131,7 @@ impl Guess<'_> {
         }
         let given = |names: &[&str]| task.action.args.iter().find(|(name, _)| names.contains(&name.as_str())).map(|(_, node)| node);
         let state = given(&["state"]).map_or(Some(Value::str("present")), |state| self.value(state, scope))?;
-        if !matches!(state.as_str()?, "present" | "installed" | "latest" | crate::template::OMIT) {
+        if !matches!(state.as_str()?, "present" | "installed" | "latest" | language::template::OMIT) {
             return None;
         }
         let names = self.value(given(&["name", "package", "pkg"])?, scope)?;

@@ -5,9 +5,9 @@ use crate::event::{Counts, TaskName, UnfinishedHost};
 use crate::graph::{Part, Section};
 use crate::playbook::Task;
 use crate::vars::{RoleInstance, lock};
-use modules::fast::{HashMap, IndexMap};
-use modules::value::Map;
-use modules::wire::Guard;
+use protocol::hash_map::{HashMap, IndexMap};
+use protocol::messages::RollbackTimer;
+use protocol::value::Map;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -44,7 +44,7 @@ struct HostProgress {
     /// The handlers for which it is unknown at plan time whether they are notified.
     may_not_be_notified: BTreeSet<usize>,
     /// The rollback timers of the changes that notified handlers.
-    guards: HashMap<usize, Guard>,
+    guards: HashMap<usize, RollbackTimer>,
     /// Each notified name, with its handlers that have not run yet.
     owed: HashMap<String, BTreeSet<usize>>,
     /// The inverse of `owed`.
@@ -257,12 +257,12 @@ impl Progress {
     }
 
     /// Attaches to handlers the `revert_after` rollback timer of the change that notified them.
-    pub fn guard(&self, host: &str, handlers: &[usize], guard: &Guard) {
+    pub fn guard(&self, host: &str, handlers: &[usize], guard: &RollbackTimer) {
         self.with(host, |h| h.guards.extend(handlers.iter().map(|handler| (*handler, guard.clone()))));
     }
 
     /// Returns the `revert_after` rollback timer attached to a handler, if any.
-    pub fn guard_of(&self, host: &str, handler: usize) -> Option<Guard> {
+    pub fn guard_of(&self, host: &str, handler: usize) -> Option<RollbackTimer> {
         self.with(host, |h| h.guards.get(&handler).cloned())
     }
 

@@ -2,14 +2,14 @@
 
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::hidden_names;
-use crate::error::Result;
-use crate::vault::{COVER, Cover, Vault};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use modules::args::FromValue;
-use modules::change::Change;
-use modules::value::{Map, Value};
-use modules::wire::{Response, Status};
+use language::diagnostic::Result;
+use language::vault::{REDACTED, Redaction, Vault};
+use modules::shared_arguments::FromValue;
+use protocol::change::Change;
+use protocol::messages::{Response, Status};
+use protocol::value::{Map, Value};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -63,13 +63,13 @@ pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) 
 /// Marks secrets in Kubernetes object definitions.
 pub(crate) fn with_content_marked(module: &str, args: Map) -> Map {
     let speaks_to_cluster = module.starts_with("k8s") || module.starts_with("helm") || module == "kubernetes";
-    if speaks_to_cluster { modules::kubernetes::secrets::marked(args) } else { args }
+    if speaks_to_cluster { modules::containers::kubernetes::secrets::marked(args) } else { args }
 }
 
 /// Holds the secrets that a task was given, and redacts them in its result.
 #[derive(Debug, Default)]
 pub(crate) struct Redactor {
-    secrets: Cover,
+    secrets: Redaction,
     /// True if a program's command line or input is secret, which makes all its output secret.
     program: bool,
 }
@@ -77,7 +77,7 @@ pub(crate) struct Redactor {
 impl Redactor {
     /// A redactor for the secrets in these values.
     pub(crate) fn of<'a>(values: impl IntoIterator<Item = &'a Value>, vault: &Vault) -> Redactor {
-        Redactor { secrets: Cover::of(values, vault), program: false }
+        Redactor { secrets: Redaction::of(values, vault), program: false }
     }
 
     /// A redactor for only the secret values that `values` were rendered from, without the
@@ -129,7 +129,7 @@ impl Redactor {
         response.warnings.iter_mut().for_each(|w| *w = self.text(w));
         match &mut response.status {
             Status::Failed(failure) => {
-                failure.message = if self.program { COVER.into() } else { self.text(&failure.message) };
+                failure.message = if self.program { REDACTED.into() } else { self.text(&failure.message) };
                 failure.hint = failure.hint.as_deref().map(|h| self.text(h).into());
                 self.map(&mut failure.returns);
             }
@@ -160,7 +160,7 @@ impl Redactor {
 
     /// Redacts the secrets in a change's name and fields. If one side of a field is secret, both become so.
     pub(crate) fn change(&self, change: &mut Change) {
-        let name = if self.program && change.kind == "command" { COVER.into() } else { self.text(&change.name) };
+        let name = if self.program && change.kind == "command" { REDACTED.into() } else { self.text(&change.name) };
         if name != change.name {
             hidden_names::hide(change);
         }
@@ -207,8 +207,8 @@ impl Redactor {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use modules::change::Action;
-    use modules::module::Failure;
+    use protocol::change::Action;
+    use protocol::outcome::Failure;
 
     #[test]
     fn what_a_task_was_given_does_not_come_back() {

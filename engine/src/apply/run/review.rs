@@ -8,9 +8,9 @@ use crate::apply::outcome::action_result::ActionResult;
 use crate::event::{Changed, TaskName};
 use crate::plan::Row;
 use crate::plan::compare::{Guard, TaskReview};
-use modules::change::Change;
-use modules::protocol::review::Review;
-use modules::wire::Request;
+use protocol::change::Change;
+use protocol::messages::Request;
+use protocol::review::Review;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -65,7 +65,7 @@ impl Reviewer<'_> {
         for redactor in self.redactors.iter().chain(&self.run.host_secrets.of(self.host)) {
             changes.iter_mut().for_each(|change| redactor.change(change));
         }
-        let result = ActionResult { changed: Changed::Yes, changes, ..ActionResult::ok(modules::value::Map::default()) };
+        let result = ActionResult { changed: Changed::Yes, changes, ..ActionResult::ok(protocol::value::Map::default()) };
         let outcome = TaskOutcome { hidden: self.hidden, ..TaskOutcome::of(result, "") };
         let mut result = outcome.report(Duration::ZERO, None);
         result.seals = self.run.settings.sealer.as_ref().map(|sealer| sealer.seals(&outcome.changes, self.hidden)).unwrap_or_default();

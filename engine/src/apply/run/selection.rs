@@ -2,10 +2,10 @@
 //! tasks are only planned, so that their results are available to later tasks.
 
 use super::Run;
-use crate::error::{Diagnostic, Result};
 use crate::inventory::Inventory;
 use crate::vars::lock;
-use modules::change::Named;
+use language::diagnostic::{Diagnostic, Result};
+use protocol::change::Named;
 use std::collections::HashSet;
 use std::sync::Mutex;
 

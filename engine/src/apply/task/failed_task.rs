@@ -3,8 +3,8 @@
 use crate::apply::context::TaskContext;
 use crate::apply::context::keywords::conditions_of;
 use crate::vars::lock;
-use crate::yaml::Node;
-use modules::value::{Map, Value};
+use language::yaml::Node;
+use protocol::value::{Map, Value};
 
 /// Inheritable keywords that default to null.
 const OPTIONAL: [&str; 9] =

@@ -6,7 +6,7 @@ use crate::apply::outcome::TaskOutcome;
 use crate::apply::run::progress::HostExit;
 use crate::event::Status;
 use crate::graph::Step;
-use modules::value::{Map, Value};
+use protocol::value::{Map, Value};
 
 /// Passes a failure to the host's `rescue`, or removes the host from the play. If `all` is true,
 /// does the same for all other hosts. Returns true if a `rescue` follows.

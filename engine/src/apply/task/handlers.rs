@@ -2,9 +2,9 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::module::revert_after;
-use crate::error::{Diagnostic, Result};
 use crate::event::Notice;
-use crate::yaml::Node;
+use language::diagnostic::{Diagnostic, Result};
+use language::yaml::Node;
 
 /// Notifies the handlers that match these names by name, by `role : name`, or by a `listen` topic.
 /// `sure` is false if it is unknown at plan time whether the task changes anything.

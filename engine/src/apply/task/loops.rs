@@ -6,16 +6,16 @@ use crate::apply::context::keywords::{conditions_of, unconvertible};
 use crate::apply::module::arguments::before_2_19;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::FactOwner;
-use crate::error::{Diagnostic, Kind, Result};
 use crate::event::{Changed, Event, Status};
 use crate::playbook::Loop;
-use crate::template::Condition;
 use crate::vars::{ExpectedEffects, HostScope, lock};
-use crate::yaml::Node;
 use futures::stream;
 use futures::stream::StreamExt;
-use modules::args::FromValue;
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::template::Condition;
+use language::yaml::Node;
+use modules::shared_arguments::FromValue;
+use protocol::value::{Map, Value};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -68,7 +68,7 @@ impl TaskContext<'_> {
             Some(items) if matches!(value, Value::Secret(_)) => Ok(Items::Known(items.iter().cloned().map(Value::into_secret).collect())),
             Some(items) => Ok(Items::Known(items.to_vec())),
             None => Err(Box::new(
-                Diagnostic::input(format!("`loop` needs a list, not {}", crate::error::with_article(value.type_name())))
+                Diagnostic::input(format!("`loop` needs a list, not {}", language::diagnostic::with_article(value.type_name())))
                     .said(format!("The `loop` value must resolve to a 'list', not '{}'.", value.python_type()))
                     .at(looped.items.place())
                     .hint(match value.type_name() {

@@ -7,11 +7,11 @@ use crate::apply::context::keywords::{conditions_of, written};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::diff::diff;
-use crate::error::{Kind, Result};
 use crate::event::{Changed, Event, Status};
-use crate::template::Condition;
 use crate::vars::HostScope;
-use modules::value::Value;
+use language::diagnostic::{Kind, Result};
+use language::template::Condition;
+use protocol::value::Value;
 use std::time::{Duration, Instant};
 
 /// How long a plan keeps retrying a read-only task. For example, a cluster may be electing a

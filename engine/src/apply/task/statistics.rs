@@ -4,7 +4,7 @@ use crate::apply::run::Run;
 use crate::event::{Changed, Status, TaskResult};
 use crate::playbook::controller_actions;
 use crate::playbook::controller_actions::Trait;
-use modules::value::Value;
+use protocol::value::Value;
 
 /// Counts the result of a task.
 pub(crate) fn count(run: &Run, host: &str, module: &str, result: &TaskResult) {

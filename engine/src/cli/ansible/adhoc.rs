@@ -6,14 +6,13 @@ use crate::cli::exit::Done;
 use crate::cli::setup::config::Config;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use crate::cli::setup::session::{Session, runtime};
-use crate::error::Diagnostic;
 use crate::event::{Observer, Observers};
 use crate::playbook::takes_text;
 use crate::report::minimal::Minimal;
-use crate::report::output::print;
-use crate::report::output::tell;
+use crate::report::output::{print, tell};
 use crate::report::tree::Tree;
 use clap::Parser;
+use language::diagnostic::Diagnostic;
 use serde_json::{Value as Json, json};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -145,7 +144,7 @@ impl RunTask {
             (Some(module), words) => json!({ module: arguments(module, words) }),
             (None, []) if self.at.list_hosts => json!({ "ping": null }),
             (None, []) => {
-                let error = Diagnostic::new(crate::error::Kind::Usage, "there is nothing to run");
+                let error = Diagnostic::new(language::diagnostic::Kind::Usage, "there is nothing to run");
                 return Err(vec![error.hint("`engine run PATTERN COMMAND…`, or `--module MODULE NAME=VALUE…`")]);
             }
             (None, [line]) => json!({ "shell": { "cmd": line } }),
@@ -153,7 +152,7 @@ impl RunTask {
         };
         let mut session = self.at.session("engine run", None, task, false)?;
         session.declare_nothing();
-        Ok(self.at.perform(&session, false, None)?.map_or(crate::error::EXIT_DONE, |run| crate::cli::plan::code(&run)))
+        Ok(self.at.perform(&session, false, None)?.map_or(language::diagnostic::EXIT_DONE, |run| crate::cli::plan::code(&run)))
     }
 }
 

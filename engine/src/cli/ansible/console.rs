@@ -5,10 +5,10 @@ use super::adhoc::{AdHoc, Where};
 use super::doc;
 use crate::cli::setup::passwords;
 use crate::cli::setup::session::Session;
-use crate::error::{Diagnostic, EXIT_DONE};
 use crate::playbook::{known_module, library};
 use crate::report::output::{print, tell};
 use clap::{CommandFactory, FromArgMatches, Parser};
+use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::io::{BufRead, IsTerminal};
 use std::path::PathBuf;
 

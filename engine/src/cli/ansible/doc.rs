@@ -11,12 +11,12 @@ mod snippet;
 
 use super::OPTIONS;
 use crate::cli::setup::config::Config;
-use crate::error::{Diagnostic, EXIT_DONE};
 use crate::report::ansible::familiar_json;
 use crate::report::legible::{line, lines};
 use crate::report::output::{print, tell};
 use catalog::{Catalog, Entry, KINDS};
 use clap::Parser;
+use language::diagnostic::{Diagnostic, EXIT_DONE};
 pub(super) use python::text as python_text;
 use serde_json::{Map, Value as Json, json};
 use std::fmt::Write;

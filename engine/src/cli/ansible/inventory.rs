@@ -2,11 +2,11 @@
 
 use crate::cli::setup::options::InventoryOptions;
 use crate::cli::setup::session::{base_folder, inventory_with};
-use crate::error::Diagnostic;
 use crate::inventory::{Inventory, LOCAL_NAMES, View};
 use crate::report::output::{print, print_yaml, tell};
 use clap::Parser;
-use modules::value::Value;
+use language::diagnostic::Diagnostic;
+use protocol::value::Value;
 use serde_json::{Value as Json, json};
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -95,7 +95,7 @@ impl Listing {
                 }
                 tree
             }
-            None if self.yaml => crate::template::to_yaml(&inventory.to_nested_view(&view)),
+            None if self.yaml => language::template::to_yaml(&inventory.to_nested_view(&view)),
             None => {
                 let mut list = inventory.to_json_view(&view);
                 list["_meta"]["profile"] = json!("inventory_legacy");
@@ -104,7 +104,7 @@ impl Listing {
         };
         match &self.output {
             Some(path) => {
-                crate::source::written::shared(path, text.as_bytes()).map_err(|e| {
+                language::files::write::shared(path, text.as_bytes()).map_err(|e| {
                     vec![Diagnostic::input(format!("Unable to write to destination file ({})", path.display())).note(e.to_string())]
                 })?;
             }
@@ -122,8 +122,8 @@ impl Listing {
             return Ok(None);
         }
         let variables = inventory.raw_variables(host, None);
-        let variables = if variables.truthy() { variables } else { Value::from(modules::value::Map::default()) };
-        Ok(Some(if self.yaml { crate::template::to_yaml(&variables) } else { pretty(&variables.to_json()) }))
+        let variables = if variables.truthy() { variables } else { Value::from(protocol::value::Map::default()) };
+        Ok(Some(if self.yaml { language::template::to_yaml(&variables) } else { pretty(&variables.to_json()) }))
     }
 }
 

@@ -6,13 +6,13 @@ use crate::apply::{HostExit, PlayUse, Run};
 use crate::cli::setup::config::Config;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use crate::cli::setup::session::{Session, runtime};
-use crate::error::Diagnostic;
 use crate::event::Observers;
 use crate::report::ansible::{AnsibleOutput, Console, ResultLayout, Style, complaint};
 use crate::report::minimal::Minimal;
 use crate::report::output::{print, tell};
 use crate::report::paint::Paint;
 use clap::Parser;
+use language::diagnostic::Diagnostic;
 use std::process::ExitCode;
 use std::sync::Arc;
 
@@ -189,7 +189,7 @@ impl Options {
         let folder = config.paths("ANSIBLE_RETRY_FILES_SAVE_PATH", "defaults", "retry_files_save_path").into_iter().next();
         let path = folder.and_then(|folder| Some(folder.join(beside.file_name()?))).unwrap_or(beside);
         let created = path.parent().map_or(Ok(()), std::fs::create_dir_all);
-        match created.and_then(|()| crate::source::written::shared(&path, format!("{}\n", failed.join("\n")).as_bytes())) {
+        match created.and_then(|()| language::files::write::shared(&path, format!("{}\n", failed.join("\n")).as_bytes())) {
             Ok(()) => print(&format!("\tto retry, use: --limit @{}\n", path.display())),
             Err(error) => tell(&format!("[WARNING]: Could not create retry file '{}'. {error}\n", path.display())),
         }
@@ -267,7 +267,7 @@ fn is_missing(error: &Diagnostic) -> bool {
 }
 
 /// Returns a play's `hosts` as one unrendered pattern; a list is joined with commas.
-fn pattern(hosts: &crate::yaml::Node) -> String {
+fn pattern(hosts: &language::yaml::Node) -> String {
     let several = hosts.as_list().map(|all| all.iter().map(|one| one.raw().to_string()).collect::<Vec<_>>().join(","));
     several.unwrap_or_else(|| hosts.raw().to_string())
 }

@@ -3,9 +3,9 @@
 
 use super::{OPTIONS, USAGE, VERSION, adhoc, console, doc, inventory, playbook, pull, settings};
 use crate::cli::{galaxy, vault};
-use crate::error::{Diagnostic, EXIT_INPUT, Kind};
 use crate::report::output::tell;
 use clap::Parser;
+use language::diagnostic::{Diagnostic, EXIT_INPUT, Kind};
 use std::path::PathBuf;
 use std::process::ExitCode;
 

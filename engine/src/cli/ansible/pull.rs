@@ -4,10 +4,10 @@
 use super::adhoc::AdHoc;
 use super::playbook;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
-use crate::error::{Diagnostic, EXIT_DONE, Kind};
 use crate::report::output::{print, tell};
 use clap::{CommandFactory, FromArgMatches, Parser};
 use language::collections::installed::home;
+use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use serde_json::{Map, Value as Json, json};
 use std::path::{Path, PathBuf};
 
@@ -98,7 +98,7 @@ impl PullProgram {
             return usage("no folder for the checkout: name one with `--directory`");
         };
         let folder = std::path::absolute(&folder).unwrap_or(folder);
-        print(&format!("Starting Ansible Pull at {}\n", crate::template::local_time("%Y-%m-%d %H:%M:%S")));
+        print(&format!("Starting Ansible Pull at {}\n", language::template::local_time("%Y-%m-%d %H:%M:%S")));
         if let Some(most) = self.sleep.filter(|most| *most > 0) {
             let seconds = random() % (most + 1);
             print(&format!("Sleeping for {seconds} seconds...\n"));
@@ -167,7 +167,7 @@ impl PullProgram {
         };
         let inventory = self.hosts.inventory.iter().map(absolute).collect();
         // Change directory so that the checkout's `ansible.cfg` applies.
-        std::env::set_current_dir(folder).map_err(|error| vec![*crate::source::unreadable(folder, &error)])?;
+        std::env::set_current_dir(folder).map_err(|error| vec![*language::files::unreadable(folder, &error)])?;
         let here = || ["localhost"].into_iter().chain(names.iter().map(String::as_str)).chain(["127.0.0.1"]).collect::<Vec<_>>().join(",");
         let run = playbook::Options {
             hosts: InventoryOptions { inventory, limit: Some(self.hosts.limit.clone().unwrap_or_else(here)), ..self.hosts },
@@ -199,7 +199,7 @@ impl PullProgram {
 fn find_playbooks(named: &[PathBuf], folder: &Path, names: &[String]) -> Result<Vec<PathBuf>, Vec<Diagnostic>> {
     let none = |missing: &[PathBuf]| {
         let error = Diagnostic::new(Kind::Usage, "Could not find a playbook to run.");
-        vec![error.note(format!("looked for {}", crate::source::listed(missing)))]
+        vec![error.note(format!("looked for {}", language::files::listed(missing)))]
     };
     if named.is_empty() {
         let usual: Vec<PathBuf> =

@@ -1,11 +1,11 @@
 //! `ansible-config`: shows Ansible's settings, their values and their origins.
 
 use crate::cli::setup::config::Config;
-use crate::error::{Diagnostic, EXIT_DONE};
 use crate::report::output::print;
 use clap::{Parser, Subcommand, ValueEnum};
-use modules::args::FromValue;
-use modules::value::Value;
+use language::diagnostic::{Diagnostic, EXIT_DONE};
+use modules::shared_arguments::FromValue;
+use protocol::value::Value;
 use serde_json::{Map, Value as Json, json};
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -195,7 +195,7 @@ impl ConfigProgram {
         let config = match &file.config {
             Some(path) if !path.is_file() => {
                 let what = format!("The provided configuration file is missing or not accessible: {}", path.display());
-                return Err(vec![Diagnostic::new(crate::error::Kind::Usage, what)]);
+                return Err(vec![Diagnostic::new(language::diagnostic::Kind::Usage, what)]);
             }
             path => path.as_ref().map_or_else(Config::read, |path| Config::of(Some(path.clone()))),
         };

@@ -1,9 +1,9 @@
 //! `collection build`: builds an archive from a collection's source directory.
 
 use crate::cli::exit::Done;
-use crate::error::{Diagnostic, EXIT_DONE};
 use crate::install::manifest;
 use crate::report::output::print;
+use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;
 
 /// `ansible-galaxy collection build`.
@@ -40,7 +40,7 @@ impl Build {
             let failed = |error: std::io::Error| vec![Diagnostic::input(format!("`{}` cannot be written: {error}", path.display()))];
             let packed = manifest::build(folder, &info)?;
             std::fs::create_dir_all(&self.output_path).map_err(failed)?;
-            crate::source::written::shared(&path, &packed).map_err(failed)?;
+            language::files::write::shared(&path, &packed).map_err(failed)?;
             let whole = std::path::absolute(&path).unwrap_or(path);
             print(&format!("Created collection for {} at {}\n", info.full_name(), whole.display()));
         }

@@ -3,10 +3,10 @@
 use super::install::wanted;
 use super::requirements::{ServerOptions, Wishes};
 use crate::cli::exit::Done;
-use crate::error::{Diagnostic, EXIT_DONE};
 use crate::install::requirements::Kind;
 use crate::report::legible::line;
 use crate::report::output::print;
+use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;
 
 /// `ansible-galaxy collection download`.
@@ -55,11 +55,11 @@ impl Download {
                 let version = package.locked.version.as_deref().unwrap_or("0.0.0");
                 let file = format!("{}-{}.tar.gz", package.locked.name.replace('.', "-"), version.replace('/', "_"));
                 let bytes = package.content.as_ref().map(|content| &*content.bytes).unwrap_or_default();
-                crate::source::written::shared(&self.download_path.join(&file), bytes).map_err(failed)?;
+                language::files::write::shared(&self.download_path.join(&file), bytes).map_err(failed)?;
                 list.push_str(&format!("- name: {file}\n  type: file\n"));
                 print(&format!("Collection '{}:{}' was downloaded successfully\n", line(&package.locked.name), line(version)));
             }
-            crate::source::written::shared(&self.download_path.join("requirements.yml"), list.as_bytes()).map_err(failed)?;
+            language::files::write::shared(&self.download_path.join("requirements.yml"), list.as_bytes()).map_err(failed)?;
             Ok(EXIT_DONE)
         })
     }

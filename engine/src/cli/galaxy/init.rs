@@ -2,9 +2,9 @@
 
 use super::skeleton::{self, Skeleton, Variables};
 use crate::cli::exit::Done;
-use crate::error::{Diagnostic, EXIT_DONE, Result};
 use crate::install::requirements::{is_collection_name, is_folder_name};
 use crate::report::output::print;
+use language::diagnostic::{Diagnostic, EXIT_DONE, Result};
 use std::path::{Path, PathBuf};
 
 /// `ansible-galaxy role init`.

@@ -3,15 +3,14 @@
 
 use super::requirements::{ServerOptions, SignatureOptions, Wishes, read_files};
 use crate::cli::exit::Done;
-use crate::error::{Diagnostic, EXIT_DONE, Kind as Fault};
 use crate::install::lock::Lock;
 use crate::install::place::Outcome;
 use crate::install::requirements::{Kind, Requirement, of_word};
 use crate::install::{Done as Put, Installer};
 use crate::report::legible::line;
-use crate::report::output::print;
-use crate::report::output::tell;
+use crate::report::output::{print, tell};
 use crate::report::paint::Paint;
+use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as Fault};
 use std::path::{Path, PathBuf};
 
 /// Options shared by `role install` and `collection install`.

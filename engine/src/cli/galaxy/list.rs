@@ -3,11 +3,11 @@
 use super::requirements::places;
 use crate::cli::exit::Done;
 use crate::cli::setup::config::Config;
-use crate::error::{Diagnostic, EXIT_DONE};
 use crate::install::place::{Installed, Places, all_installed, remove_role};
 use crate::install::requirements::Kind;
 use crate::report::legible::line;
 use crate::report::output::{print, print_json, tell};
+use language::diagnostic::{Diagnostic, EXIT_DONE};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 
@@ -74,7 +74,7 @@ fn found(kind: Kind, places: &Places, name: Option<&str>) -> Result<Vec<(PathBuf
     }
     if let Some(name) = name.filter(|_| all.iter().all(|(_, there)| there.is_empty())) {
         let error = Diagnostic::input(format!("the {} `{name}` is not installed", kind.word()));
-        return Err(vec![error.note(format!("searched in: {}", crate::source::listed(folders)))]);
+        return Err(vec![error.note(format!("searched in: {}", language::files::listed(folders)))]);
     }
     Ok(all)
 }

@@ -3,10 +3,10 @@
 use super::requirements::ServerOptions;
 use crate::cli::exit::Done;
 use crate::cli::setup::config::Config;
-use crate::error::{Diagnostic, EXIT_DONE};
 use crate::install::package::Package;
 use crate::install::{fetch, lock::Locked};
 use crate::report::output::print;
+use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;
 use std::time::Duration;
 

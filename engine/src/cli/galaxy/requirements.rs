@@ -2,7 +2,6 @@
 
 use crate::cli::exit::Done;
 use crate::cli::setup::config::Config;
-use crate::error::{Diagnostic, EXIT_DONE, Kind as Fault};
 use crate::install::api::Api;
 use crate::install::cache::Cache;
 use crate::install::lock::Lock;
@@ -11,11 +10,11 @@ use crate::install::place::{Outcome, Places, installed};
 use crate::install::requirements::{self, Kind, Requirement};
 use crate::install::{Done as Put, Installer, package::Package, servers};
 use crate::report::legible::line;
-use crate::report::output::print;
-use crate::report::output::tell;
+use crate::report::output::{print, tell};
 use crate::report::paint::Paint;
 use crate::report::terminal::Screen;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as Fault};
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};

@@ -3,14 +3,13 @@
 use super::requirements::{ServerOptions, places};
 use crate::cli::exit::Done;
 use crate::cli::setup::config::Config;
-use crate::error::{Diagnostic, EXIT_DONE, EXIT_INPUT, Kind as Fault};
 use crate::install::api::Api;
 use crate::install::api::roles::{ImportQuery, Search};
 use crate::install::place::installed;
 use crate::install::requirements::Kind;
 use crate::report::legible::{line, lines};
-use crate::report::output::print;
-use crate::report::output::tell;
+use crate::report::output::{print, tell};
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT, Kind as Fault};
 use serde_json::Value as Json;
 use std::fmt::Write;
 use std::path::PathBuf;

@@ -3,9 +3,9 @@
 use super::requirements::ServerOptions;
 use super::search::first;
 use crate::cli::exit::Done;
-use crate::error::{Diagnostic, EXIT_DONE, Kind as Fault};
 use crate::report::legible::line;
 use crate::report::output::print;
+use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as Fault};
 use std::fmt::Write;
 
 /// `ansible-galaxy role setup`.

@@ -1,12 +1,12 @@
 //! Custom skeletons for `init`: a directory that is copied, with its `*.j2` files rendered.
 
 use crate::cli::setup::config::Config;
-use crate::error::{Diagnostic, Result};
-use crate::source::Source;
-use crate::template::{Binding, Scope, Templates};
-use crate::vault::Vault;
-use modules::host::formats::python_regex::{Flags, Pattern};
-use modules::value::{Map, Value};
+use host::formats::python_regex::{Flags, Pattern};
+use language::diagnostic::{Diagnostic, Result};
+use language::source::Source;
+use language::template::{Binding, Scope, Templates};
+use language::vault::Vault;
+use protocol::value::{Map, Value};
 use std::collections::HashMap;
 use std::fs;
 use std::path::{Path, PathBuf};

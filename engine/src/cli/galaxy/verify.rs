@@ -4,7 +4,6 @@ use super::install::wanted;
 use super::requirements::{ServerOptions, Wishes, places};
 use crate::cli::exit::Done;
 use crate::cli::setup::config::Config;
-use crate::error::{Diagnostic, EXIT_DONE, EXIT_INPUT};
 use crate::install::archive::{Tree, files_below, pack};
 use crate::install::lock::Locked;
 use crate::install::package::Package;
@@ -12,6 +11,7 @@ use crate::install::place::{Installed, installed};
 use crate::install::requirements::{Kind, of_word};
 use crate::report::legible::line;
 use crate::report::output::print;
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -76,14 +76,14 @@ impl Verify {
         let there = folders.iter().find_map(|folder| installed(Kind::Collection, &inner(folder), name));
         let there = there.ok_or_else(|| {
             let error = Diagnostic::input(format!("the collection `{name}` is not installed"));
-            vec![error.note(format!("searched in: {}", crate::source::listed(folders)))]
+            vec![error.note(format!("searched in: {}", language::files::listed(folders)))]
         })?;
         let Some(version) = there.version.clone() else {
             return Err(vec![Diagnostic::input(format!(
                 "the collection `{name}` has no `MANIFEST.json`: nobody can say what it should be"
             ))]);
         };
-        let failed = |error: std::io::Error| vec![*crate::source::unreadable(&there.path, &error)];
+        let failed = |error: std::io::Error| vec![*language::files::unreadable(&there.path, &error)];
         if self.offline {
             let packed = pack(&files_below(&there.path, &|_| false).map_err(failed)?, &[])?;
             let about = Locked { how: "dir".into(), source: there.path.display().to_string(), ..Locked::default() };

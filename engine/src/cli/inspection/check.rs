@@ -1,19 +1,18 @@
 //! `engine check`: static checks that need no host.
 
-use crate::check::{Finding, Report, Weight, check};
+use crate::check::{Finding, Report, Severity, check};
 use crate::cli::exit::Done;
 use crate::cli::setup::config::Config;
 use crate::cli::setup::options::InventoryOptions;
 use crate::cli::setup::playbooks::{default_playbook, found};
 use crate::cli::setup::session::inventory_sources;
-use crate::error::{Diagnostic, EXIT_DONE, EXIT_INPUT};
 use crate::inventory::Inventory;
 use crate::playbook::Loader;
-use crate::report::output::print;
-use crate::report::output::print_json;
+use crate::report::output::{print, print_json};
 use crate::report::paint::Paint;
-use crate::template::Templates;
 use crate::vars::extra_vars;
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT};
+use language::template::Templates;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
@@ -71,13 +70,13 @@ impl Check {
         for source in away {
             let diagnostic =
                 Diagnostic::input(format!("the inventory `{source}` does not exist")).note("`ansible.cfg` or ANSIBLE_INVENTORY names it");
-            report.findings.insert(0, Finding { weight: Weight::Warning, diagnostic });
+            report.findings.insert(0, Finding { weight: Severity::Warning, diagnostic });
         }
         match self.format {
             Format::Text => print_report(&report),
             Format::Json => print_json(&as_json(&report)),
         }
-        Ok(if report.count(Weight::Error) > 0 { EXIT_INPUT } else { EXIT_DONE })
+        Ok(if report.count(Severity::Error) > 0 { EXIT_INPUT } else { EXIT_DONE })
     }
 }
 
@@ -86,8 +85,8 @@ fn print_report(report: &Report) {
     let colour = Paint::stdout().colour;
     for finding in &report.findings {
         print(&match finding.weight {
-            Weight::Error => crate::error::render_all(std::slice::from_ref(&finding.diagnostic), colour),
-            Weight::Warning => finding.diagnostic.render_warning(colour),
+            Severity::Error => language::diagnostic::render_all(std::slice::from_ref(&finding.diagnostic), colour),
+            Severity::Warning => finding.diagnostic.render_warning(colour),
         });
         print("\n");
     }
@@ -95,7 +94,7 @@ fn print_report(report: &Report) {
         print(&format!("not defined here, so to be given by whoever uses this: {}\n", report.wanted.join(", ")));
     }
     let counted = |number: usize, noun: &str| format!("{number} {noun}{}", if number == 1 { "" } else { "s" });
-    let found = match (report.count(Weight::Error), report.count(Weight::Warning)) {
+    let found = match (report.count(Severity::Error), report.count(Severity::Warning)) {
         (0, 0) => "nothing wrong".to_owned(),
         (errors, warnings) => format!("{}, {}", counted(errors, "error"), counted(warnings, "warning")),
     };
@@ -105,7 +104,7 @@ fn print_report(report: &Report) {
 fn as_json(report: &Report) -> Value {
     let findings = report.findings.iter().map(|finding| {
         let Diagnostic { summary, place, notes, hints, .. } = &finding.diagnostic;
-        let weight = if finding.weight == Weight::Error { "error" } else { "warning" };
+        let weight = if finding.weight == Severity::Error { "error" } else { "warning" };
         let path = place.as_ref().map(|place| place.source.path().display().to_string());
         let (line, column) = place.as_ref().map_or((0, 0), |place| (place.line, place.column));
         json!({"weight": weight, "path": path, "line": line, "column": column, "summary": summary, "notes": notes, "hints": hints})

@@ -31,11 +31,11 @@ impl Facts {
             "tasks": [{"name": "Gathering Facts", "setup": {"filter": self.filter}}],
         }]);
         // Use a single-task playbook, so that facts are gathered the same way as in any run.
-        let folder =
-            tempfile::tempdir().map_err(|e| vec![crate::error::Diagnostic::input("cannot make a temporary folder").note(e.to_string())])?;
+        let folder = tempfile::tempdir()
+            .map_err(|e| vec![language::diagnostic::Diagnostic::input("cannot make a temporary folder").note(e.to_string())])?;
         let path = folder.path().join("facts.yaml");
         std::fs::write(&path, text.to_string())
-            .map_err(|e| vec![crate::error::Diagnostic::input("cannot write a temporary file").note(e.to_string())])?;
+            .map_err(|e| vec![language::diagnostic::Diagnostic::input("cannot write a temporary file").note(e.to_string())])?;
         let playbook = PlaybookOptions { playbooks: vec![path], ..PlaybookOptions::default() };
         let session = Session::open(&self.hosts, &playbook, &self.connection, false)?;
         let (found, live) = (Arc::new(Found::default()), Arc::new(Live::new(0, true)));
@@ -64,7 +64,7 @@ impl Observer for Found {
         if let Event::TaskDone { host, result, .. } = event
             && result.status == Status::Ok
         {
-            let facts = result.value.get("ansible_facts").map(modules::value::Value::to_json);
+            let facts = result.value.get("ansible_facts").map(protocol::value::Value::to_json);
             crate::vars::lock(&self.0).insert(host.clone(), facts.unwrap_or_default());
         }
     }

@@ -3,10 +3,10 @@
 use crate::cli::exit::Done;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use crate::cli::setup::session::Session;
-use crate::error::{Diagnostic, EXIT_DONE};
 use crate::event::Observers;
 use crate::graph::draw;
 use crate::report::output::print;
+use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -55,7 +55,7 @@ impl Graph {
         };
         match &self.output {
             None => print(&text),
-            Some(path) => crate::source::written::shared(path, text.as_bytes())
+            Some(path) => language::files::write::shared(path, text.as_bytes())
                 .map_err(|e| vec![Diagnostic::input(format!("cannot write `{}`", path.display())).note(e.to_string())])?,
         }
         Ok(EXIT_DONE)

@@ -3,9 +3,9 @@
 use crate::cli::exit::Done;
 use crate::cli::setup::options::InventoryOptions;
 use crate::cli::setup::session::{base_folder, inventory_of};
-use crate::error::{Diagnostic, EXIT_DONE};
 use crate::inventory::{Format, View};
 use crate::report::output::{print, print_json, tell};
+use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;
 
 /// Show the inventory's hosts, groups and variables.

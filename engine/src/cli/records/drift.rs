@@ -5,7 +5,6 @@ use crate::cli::exit::Done;
 use crate::cli::plan::code;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
 use crate::cli::setup::session::{Session, runtime};
-use crate::error::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING};
 use crate::event::Observers;
 use crate::plan::{Plan, Recorder};
 use crate::report::legible::line;
@@ -14,7 +13,8 @@ use crate::report::output::{print, print_json, tell};
 use crate::report::paint::Paint;
 use crate::report::plan::text;
 use indexmap::{IndexMap, IndexSet};
-use modules::change::Named;
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING};
+use protocol::change::Named;
 use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -116,7 +116,7 @@ impl Drift {
     fn ignored(&self) -> Result<Vec<Named>, Vec<Diagnostic>> {
         let mut rules = self.ignore.clone();
         let Some(file) = &self.ignore_file else { return Ok(rules) };
-        let text = std::fs::read_to_string(file).map_err(|e| vec![*crate::source::unreadable(file, &e)])?;
+        let text = std::fs::read_to_string(file).map_err(|e| vec![*language::files::unreadable(file, &e)])?;
         for (number, line) in text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty() && !line.starts_with('#')) {
             let wrong = |why: String| vec![Diagnostic::input(why).note(format!("{}:{}", file.display(), number + 1))];
             rules.push(line.parse().map_err(wrong)?);

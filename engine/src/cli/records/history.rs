@@ -4,15 +4,15 @@ use crate::apply::UserLedger;
 use crate::cli::exit::Done;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
 use crate::cli::setup::session::{Session, runtime};
-use crate::error::{EXIT_DONE, EXIT_FAILED, EXIT_UNREACHABLE, Kind, render_all};
 use crate::report::legible::line;
 use crate::report::live::Live;
 use crate::report::output::{print, print_json, tell};
 use crate::report::paint::Paint;
 use crate::report::plan::text;
+use host::ledger::Commit;
 use indexmap::IndexMap;
-use modules::host::ledger::Commit;
-use modules::ledger::{HostRun, Run};
+use language::diagnostic::{EXIT_DONE, EXIT_FAILED, EXIT_UNREACHABLE, Kind, render_all};
+use protocol::ledger::{HostRun, Run};
 use std::fmt::Write;
 use std::sync::Arc;
 

@@ -3,10 +3,10 @@
 use crate::cli::exit::Done;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
 use crate::cli::setup::session::{Session, runtime};
-use crate::error::{Diagnostic, EXIT_DONE, Kind};
 use crate::report::legible::line;
 use crate::report::live::Live;
 use crate::report::output::print;
+use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use std::sync::Arc;
 
 /// Rename or forget a project in the hosts' records.

@@ -1,10 +1,11 @@
 //! Parses the job file of `engine serve`.
 
-use crate::error::{Diagnostic, Result};
-use crate::source::{Source, unreadable};
 use crate::transport::split_args;
-use crate::yaml::{self, Node};
-use modules::args::FromValue;
+use language::diagnostic::{Diagnostic, Result};
+use language::files::unreadable;
+use language::source::Source;
+use language::yaml::{self, Node};
+use modules::shared_arguments::FromValue;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 

@@ -1,12 +1,12 @@
 //! The job that resumes runs whose controllers have died.
 
 use super::Server;
-use crate::error::{EXIT_DONE, EXIT_STALE, EXIT_UNREACHABLE};
 use crate::report::legible::line;
 use crate::report::output::tell;
-use crate::source::place::repository;
-use crate::source::project::{Project, commit};
 use crate::transport::bus::{Bus, LeftRun};
+use language::diagnostic::{EXIT_DONE, EXIT_STALE, EXIT_UNREACHABLE};
+use language::files::checkout::repository;
+use language::files::project::{Project, commit};
 use std::path::PathBuf;
 
 impl Server {

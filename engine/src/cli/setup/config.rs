@@ -3,7 +3,7 @@
 use super::config_file;
 use crate::inventory::{GroupNames, Reading, Unmatched};
 use crate::vars::{FactCache, Gathering};
-use crate::vault::Vault;
+use language::vault::Vault;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -35,7 +35,7 @@ impl Config {
         crate::playbook::library::also(config.paths("ANSIBLE_LIBRARY", "defaults", "library"));
         for kind in crate::plugins::Kind::ALL {
             let (variable, key) = (format!("ANSIBLE_{}_PLUGINS", kind.word().to_uppercase()), format!("{}_plugins", kind.word()));
-            crate::plugins::also(kind, config.paths(&variable, "defaults", &key));
+            language::plugins::also(kind, config.paths(&variable, "defaults", &key));
         }
         language::collections::installed::configure(config.collections_path());
         config
@@ -59,8 +59,8 @@ impl Config {
 
     /// Returns a boolean setting.
     pub(crate) fn flag(&self, variable: &str, section: &str, key: &str) -> Option<bool> {
-        use modules::args::FromValue;
-        self.text(variable, section, key).and_then(|t| bool::from_value(&modules::value::Value::str(t)).ok())
+        use modules::shared_arguments::FromValue;
+        self.text(variable, section, key).and_then(|t| bool::from_value(&protocol::value::Value::str(t)).ok())
     }
 
     /// Returns a comma-separated setting as a list.
@@ -71,7 +71,7 @@ impl Config {
 
     /// Applies the settings that affect template rendering, for the whole process.
     fn configure_templates(&self) {
-        crate::template::configure(crate::template::Configured {
+        language::template::configure(language::template::Configured {
             broken_conditions: self.flag("ANSIBLE_ALLOW_BROKEN_CONDITIONALS", "defaults", "allow_broken_conditionals") == Some(true),
             managed: self.text("", "defaults", "ansible_managed").map(|text| text.replace("%%", "%")),
         });
@@ -86,7 +86,7 @@ impl Config {
             None => (self.folder.clone(), self.text(variable, section, key).unwrap_or_default()),
         };
         // The conversion expands `~` and environment variables, and rejects empty items.
-        let expand = |item: &str| <PathBuf as modules::args::FromValue>::from_value(&modules::value::Value::str(item)).ok();
+        let expand = |item: &str| <PathBuf as modules::shared_arguments::FromValue>::from_value(&protocol::value::Value::str(item)).ok();
         text.split(':').filter_map(expand).map(|path| base.join(path)).collect()
     }
 
@@ -162,7 +162,7 @@ impl Config {
 
     /// Returns the default options for all inventory plugins, which a plugin's own file can
     /// override.
-    fn inventory_plugin_options(&self) -> HashMap<String, modules::value::Value> {
+    fn inventory_plugin_options(&self) -> HashMap<String, protocol::value::Value> {
         // Each inventory cache setting falls back to the corresponding fact cache setting.
         let cached = |name: &'static str, variable: &str, facts_variable: &str, facts: &str| {
             let own = self.text(variable, "inventory", name);
@@ -175,7 +175,7 @@ impl Config {
             cached("cache_prefix", "ANSIBLE_INVENTORY_CACHE_PLUGIN_PREFIX", "ANSIBLE_CACHE_PLUGIN_PREFIX", "fact_caching_prefix"),
             cached("cache_timeout", "ANSIBLE_INVENTORY_CACHE_TIMEOUT", "ANSIBLE_CACHE_PLUGIN_TIMEOUT", "fact_caching_timeout"),
         ];
-        let texts = options.into_iter().filter_map(|(name, text)| Some((name.to_owned(), modules::value::Value::from(text?))));
+        let texts = options.into_iter().filter_map(|(name, text)| Some((name.to_owned(), protocol::value::Value::from(text?))));
         let extra = self.flag("ANSIBLE_INVENTORY_USE_EXTRA_VARS", "inventory_plugins", "use_extra_vars");
         texts.chain(extra.map(|flag| ("use_extra_vars".to_owned(), flag.into()))).collect()
     }

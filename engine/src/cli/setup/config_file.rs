@@ -1,12 +1,13 @@
 //! Finds and parses `ansible.cfg`. Ignoring a file always produces a warning, because without its
 //! settings a run may select different hosts or none.
 
-use crate::error::Diagnostic;
 use crate::report::output::tell;
 use crate::report::paint::Paint;
-use crate::source::trust::is_open_to_all;
-use crate::source::{Source, inputs};
 use crate::vars::lock;
+use language::diagnostic::Diagnostic;
+use language::files::inputs;
+use language::files::trust::is_open_to_all;
+use language::source::Source;
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;

@@ -2,11 +2,11 @@
 
 use super::config::Config;
 use crate::apply::Prune;
-use crate::error::Diagnostic;
 use crate::report::output::tell;
 use crate::report::profile::Profiler;
-use crate::vault::{Vault, Wanted};
 use clap::Args;
+use language::diagnostic::Diagnostic;
+use language::vault::{Vault, Wanted};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -65,7 +65,7 @@ impl VaultOptions {
     /// # Errors
     /// Fails if none of the named passwords can be read.
     pub(crate) fn open(&self, config: &Config) -> Result<Arc<Vault>, Vec<Diagnostic>> {
-        let (secrets, missing) = crate::vault::collect(&self.wanted(config), &super::passwords::ask)?;
+        let (secrets, missing) = language::vault::collect(&self.wanted(config), &super::passwords::ask)?;
         for warning in missing {
             tell(&warning.render_warning(crate::report::paint::Paint::stderr().colour));
         }
@@ -255,8 +255,8 @@ impl ProfileOptions {
             tell(&profile.text(crate::report::paint::Paint::stderr()));
             return Ok(());
         };
-        crate::source::written::shared(file, profile.trace().as_bytes()).map_err(|error| {
-            let failed = Diagnostic::new(crate::error::Kind::System, format!("cannot write the profile to {}", file.display()));
+        language::files::write::shared(file, profile.trace().as_bytes()).map_err(|error| {
+            let failed = Diagnostic::new(language::diagnostic::Kind::System, format!("cannot write the profile to {}", file.display()));
             vec![failed.note(error.to_string())]
         })
     }

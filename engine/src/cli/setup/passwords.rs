@@ -2,7 +2,7 @@
 
 use super::config::Config;
 use super::options::ConnectionOptions;
-use crate::error::{Diagnostic, Result};
+use language::diagnostic::{Diagnostic, Result};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -85,6 +85,6 @@ impl Passwords {
 
 /// Reads a password from a file, without trailing line endings.
 fn read_password_file(path: &std::path::Path) -> std::result::Result<String, Vec<Diagnostic>> {
-    let text = std::fs::read_to_string(path).map_err(|e| vec![*crate::source::unreadable(path, &e)])?;
+    let text = std::fs::read_to_string(path).map_err(|e| vec![*language::files::unreadable(path, &e)])?;
     Ok(text.trim_end_matches(['\r', '\n']).to_string())
 }

@@ -1,7 +1,7 @@
 //! Resolves the playbooks named on the command line, or finds the default playbook.
 
-use crate::error::Diagnostic;
 use crate::playbook::playbook_file;
+use language::diagnostic::Diagnostic;
 use std::path::{Path, PathBuf};
 
 /// Resolves playbook arguments to files. An existing path is kept; any other may name a playbook in
@@ -31,7 +31,7 @@ pub(super) fn no_playbook(path: &Path) -> Diagnostic {
         };
     }
     let error = Diagnostic::input(format!("playbook `{shown}` does not exist")).said(format!("the playbook: {shown} could not be found"));
-    match crate::source::near(path) {
+    match language::files::near(path) {
         Some(near) => error.hint(format!("did you mean `{}`?", path.with_file_name(near).display())),
         None => error.hint("give the path of a YAML file with plays"),
     }
@@ -46,9 +46,9 @@ pub(crate) fn default_playbook(sources: &[String]) -> Result<PathBuf, Vec<Diagno
     let playbook = candidates().find(|p| p.is_file()).ok_or_else(|| {
         let error = Diagnostic::input("no playbook given, and there is no `site.yaml`");
         let looked: Vec<PathBuf> = candidates().collect();
-        let error = error.note(format!("looked for {}", crate::source::listed(&looked)));
+        let error = error.note(format!("looked for {}", language::files::listed(&looked)));
         vec![error.hint("name a playbook: `engine apply -i inventory.yaml playbook.yaml`")]
     })?;
-    crate::source::trust::found(&playbook)?;
+    language::files::trust::found(&playbook)?;
     Ok(playbook)
 }

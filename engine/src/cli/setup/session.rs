@@ -8,7 +8,6 @@ use super::settings::settings;
 use super::unheeded;
 use crate::apply::{CommandLine, MoreSettings, Prune, ReviewedPlan, Run, Settings, Setup, TargetFilter};
 use crate::cli::ansible::callbacks::{About, events};
-use crate::error::Diagnostic;
 use crate::event::Observer;
 use crate::graph::compile::Compiler;
 use crate::graph::tags::Selection;
@@ -19,12 +18,13 @@ use crate::remote::{Contents, Remotes};
 use crate::report::listeners::Hearing;
 use crate::report::output::tell;
 use crate::report::paint::Paint;
-use crate::source::project::Project;
-use crate::template::{Binding, Templates};
 use crate::transport::bus::{Bus, BusAddress, BusFolder};
 use crate::vars::prediction::Prediction;
 use crate::vars::{Fleet, Login, Options, extra_vars};
-use crate::vault::Vault;
+use language::diagnostic::Diagnostic;
+use language::files::project::Project;
+use language::template::{Binding, Templates};
+use language::vault::Vault;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -270,7 +270,7 @@ impl Session {
         let aims = targets
             .iter()
             .map(|target| TargetFilter::parse(target, &self.inventory))
-            .collect::<crate::error::Result<Vec<TargetFilter>>>()?;
+            .collect::<language::diagnostic::Result<Vec<TargetFilter>>>()?;
         let hosts: indexmap::IndexSet<&str> = aims.iter().flat_map(|aim| &aim.hosts).map(String::as_str).collect();
         self.settings.limit = Some(hosts.into_iter().collect::<Vec<_>>().join(","));
         self.options.limit.clone_from(&self.settings.limit);
@@ -371,7 +371,7 @@ impl Session {
     }
 
     fn create_run(&self, live: bool, prediction: Option<Prediction>, observer: Arc<dyn Observer>) -> Result<Arc<Run>, Vec<Diagnostic>> {
-        let mut extra = modules::fast::IndexMap::default();
+        let mut extra = protocol::hash_map::IndexMap::default();
         for option in &self.playbook.extra_vars {
             extra.extend(extra_vars(option, &self.vault).map_err(|e| vec![*e])?);
         }
@@ -416,7 +416,7 @@ pub(crate) fn runtime() -> Result<tokio::runtime::Runtime, Vec<Diagnostic>> {
         .thread_stack_size(THREAD_STACK_BYTES)
         .enable_all()
         .build()
-        .map_err(|e| vec![Diagnostic::new(crate::error::Kind::System, "cannot start the program's threads").note(e.to_string())])
+        .map_err(|e| vec![Diagnostic::new(language::diagnostic::Kind::System, "cannot start the program's threads").note(e.to_string())])
 }
 
 /// Returns the inventory sources from `-i`, or else from `ANSIBLE_INVENTORY` or `ansible.cfg`.
@@ -442,7 +442,7 @@ pub(crate) fn inventory_with(options: &InventoryOptions, extra: &[String]) -> Re
 
 /// Returns the options for reading the inventory: those of the configuration, with the unrendered extra variables.
 fn reading(options: &InventoryOptions, extra: &[String], config: &Config, vault: &Arc<Vault>) -> Result<Reading, Vec<Diagnostic>> {
-    let mut known = modules::value::Map::default();
+    let mut known = protocol::value::Map::default();
     for option in extra {
         for (name, binding) in extra_vars(option, vault)? {
             let value = match binding {
@@ -450,7 +450,7 @@ fn reading(options: &InventoryOptions, extra: &[String], config: &Config, vault:
                 Binding::Value(value) => value,
                 Binding::Scope(_) | Binding::Scopes(_) => continue,
             };
-            known.insert(modules::value::Value::str(name), value);
+            known.insert(protocol::value::Value::str(name), value);
         }
     }
     Ok(Reading { extra: Arc::new(known), lenient: options.lenient, ..config.reading(vault) })

@@ -5,7 +5,7 @@ use super::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use super::passwords::{Passwords, answer};
 use super::session::LOCK_TIMEOUT;
 use crate::apply::{MoreSettings, Prompts, Settings};
-use crate::error::Diagnostic;
+use language::diagnostic::Diagnostic;
 use std::io::IsTerminal;
 
 /// The default number of hosts to work on in parallel.

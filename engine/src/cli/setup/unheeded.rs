@@ -1,7 +1,7 @@
 //! Ansible settings that are not supported. A single warning lists those that the user has set.
 
 use super::config::Config;
-use crate::error::Diagnostic;
+use language::diagnostic::Diagnostic;
 
 /// An unsupported setting.
 struct UnsupportedSetting {

@@ -2,8 +2,8 @@
 
 use super::{Sealing, private, write};
 use crate::cli::exit::Done;
-use crate::error::{Diagnostic, EXIT_DONE};
-use crate::vault::seal;
+use language::diagnostic::{Diagnostic, EXIT_DONE};
+use language::vault::seal;
 use std::path::PathBuf;
 
 /// Arguments of `engine vault create`.

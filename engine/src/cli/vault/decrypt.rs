@@ -3,7 +3,7 @@
 use super::{encrypted, named, opening, target, write};
 use crate::cli::exit::Done;
 use crate::cli::setup::options::VaultOptions;
-use crate::error::EXIT_DONE;
+use language::diagnostic::EXIT_DONE;
 use std::path::PathBuf;
 
 /// Arguments of `engine vault decrypt`.

@@ -4,8 +4,8 @@ use super::{chosen, encrypted, opening, private, write};
 use crate::cli::exit::Done;
 use crate::cli::setup::config::Config;
 use crate::cli::setup::options::VaultOptions;
-use crate::error::EXIT_DONE;
-use crate::vault::{DEFAULT_ID, Secret, Vault, seal};
+use language::diagnostic::EXIT_DONE;
+use language::vault::{DEFAULT_ID, Secret, Vault, seal};
 use std::path::PathBuf;
 
 /// Arguments of `engine vault edit`.

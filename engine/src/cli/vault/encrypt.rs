@@ -2,8 +2,8 @@
 
 use super::{Sealing, named, read, target, write};
 use crate::cli::exit::Done;
-use crate::error::{Diagnostic, EXIT_DONE};
-use crate::vault::{is_encrypted, seal};
+use language::diagnostic::{Diagnostic, EXIT_DONE};
+use language::vault::{is_encrypted, seal};
 use std::path::PathBuf;
 
 /// Arguments of `engine vault encrypt`.

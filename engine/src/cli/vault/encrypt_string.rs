@@ -3,8 +3,8 @@
 use super::{Sealing, read, write};
 use crate::cli::exit::Done;
 use crate::cli::setup::passwords::ask;
-use crate::error::{Diagnostic, EXIT_DONE, Result};
-use crate::vault::{Secret, seal};
+use language::diagnostic::{Diagnostic, EXIT_DONE, Result};
+use language::vault::{Secret, seal};
 use std::path::{Path, PathBuf};
 
 /// Arguments of `engine vault encrypt-string`.

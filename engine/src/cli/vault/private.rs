@@ -1,7 +1,7 @@
 //! Lets an editor work on plaintext without it touching the disk: the file lives in a private
 //! in-memory directory that is removed when the editor exits.
 
-use crate::error::{Diagnostic, Kind, Result};
+use language::diagnostic::{Diagnostic, Kind, Result};
 use std::fs;
 use std::io::Write;
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};

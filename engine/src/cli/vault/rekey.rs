@@ -4,8 +4,8 @@ use super::{encrypted, new_password, opening, write};
 use crate::cli::exit::Done;
 use crate::cli::setup::options::VaultOptions;
 use crate::cli::setup::passwords::ask;
-use crate::error::{Diagnostic, EXIT_DONE};
-use crate::vault::{DEFAULT_ID, Secret, Wanted, collect, seal};
+use language::diagnostic::{Diagnostic, EXIT_DONE};
+use language::vault::{DEFAULT_ID, Secret, Wanted, collect, seal};
 use std::path::PathBuf;
 
 /// Arguments of `engine vault rekey`.

@@ -2,11 +2,11 @@
 //! (`validate_argspec`).
 
 use super::{Unfold, own_task};
-use crate::error::{Diagnostic, Result};
 use crate::graph::{Context, StepKind};
-use crate::source::Place;
 use crate::vars::RoleInstance;
-use crate::yaml::{Data, Node};
+use language::diagnostic::{Diagnostic, Result};
+use language::source::Place;
+use language::yaml::{Data, Node};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -77,7 +77,7 @@ impl Unfold<'_> {
         let no_file = || format!("A playbook meta file is required. Considered:{}", listed(&beside));
         let entry = match (value.as_bool(), value.as_str()) {
             (Some(false), _) => return Ok(()),
-            (_, Some(name)) if name == crate::template::OMIT => return Ok(()),
+            (_, Some(name)) if name == language::template::OMIT => return Ok(()),
             (None, Some(name)) if !name.is_empty() => name.to_owned(),
             _ => {
                 let name = play.name.as_ref().map(|name| self.compiler.templates.value(name, &scope)).transpose();
@@ -85,13 +85,13 @@ impl Unfold<'_> {
                 let error = Diagnostic::input("`validate_argspec: true` takes the spec of the play's name, and the play has none");
                 let error = error.at(asked.place()).hint("name the play, or write the name of a spec in place of `true`");
                 let said = if file.is_some() { NO_NAME.to_owned() } else { format!("{NO_NAME} {}", no_file()) };
-                let name = name.filter(|name| !matches!(name.as_str(), Some("" | crate::template::OMIT)));
+                let name = name.filter(|name| !matches!(name.as_str(), Some("" | language::template::OMIT)));
                 name.ok_or_else(|| error.said(said))?.to_string()
             }
         };
         let Some(path) = file else {
             let error = Diagnostic::input("`validate_argspec` needs a file with `argument_specs` beside the playbook").at(asked.place());
-            let error = error.note(format!("looked for {}", crate::source::listed(&beside)));
+            let error = error.note(format!("looked for {}", language::files::listed(&beside)));
             return Err(Box::new(error.said(no_file())));
         };
         let document = self.compiler.loader.document(path)?;

@@ -1,11 +1,11 @@
 //! Finds the files of imports and includes.
 
-use crate::error::{Diagnostic, Kind};
 use crate::graph::Context;
 use crate::playbook::search;
-use crate::source::Place;
-use crate::source::planned::{self, Found};
 use crate::vars::PlayInstance;
+use language::diagnostic::{Diagnostic, Kind};
+use language::files::planned::{self, Found};
+use language::source::Place;
 use std::path::PathBuf;
 
 /// Finds the file for an import or include: next to the including file, in the role's `tasks`, or
@@ -30,8 +30,8 @@ pub fn missing_file(name: &str, context: &Context, play: &PlayInstance, place: &
     }
     let mut error = Diagnostic::input(format!("task file `{name}` does not exist")).at(place);
     let paths = candidates(name, context, play);
-    let near = paths.iter().find_map(|path| crate::source::near(path));
-    error = error.note(format!("looked for {}", crate::source::listed(&paths)));
+    let near = paths.iter().find_map(|path| language::files::near(path));
+    error = error.note(format!("looked for {}", language::files::listed(&paths)));
     error.hints.extend(near.map(|near| format!("did you mean `{near}`?")));
     let last = paths.last().map(|path| std::path::absolute(path).unwrap_or_else(|_| path.clone()).display().to_string());
     Box::new(error.said(format!("Could not find or access '{}' on the Ansible Controller.", last.unwrap_or_default())))

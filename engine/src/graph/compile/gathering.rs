@@ -1,11 +1,11 @@
 //! The tasks that gather facts at the start of a play.
 
 use super::{Unfold, own_task};
-use crate::error::Result;
 use crate::graph::{Context, StepKind};
-use crate::template::Binding;
 use crate::vars::Gathering;
-use crate::yaml::{Data, Node};
+use language::diagnostic::Result;
+use language::template::Binding;
+use language::yaml::{Data, Node};
 use std::sync::Arc;
 
 impl Unfold<'_> {

@@ -1,12 +1,12 @@
 //! Expands roles: those listed in plays, role dependencies, and imported or included roles.
 
 use super::{DEPTH, Unfold, in_dir, named_at, recursive};
-use crate::error::{Diagnostic, Result};
 use crate::graph::Context;
 use crate::playbook::{RoleUse, Table, Task};
-use crate::source::Place;
 use crate::vars::{RoleInstance, RoleRun, read, write};
-use modules::args::FromValue;
+use language::diagnostic::{Diagnostic, Result};
+use language::source::Place;
+use modules::shared_arguments::FromValue;
 use std::sync::{Arc, RwLock};
 
 /// `import_role` or `include_role` with its arguments rendered.

@@ -1,11 +1,11 @@
 //! Finds tags in `--tags` and `--skip-tags` that no task has. A typo in `--skip-tags` runs the tasks that it was meant to skip.
 
 use super::{Compiler, task_file};
-use crate::error::Diagnostic;
 use crate::graph::Context;
 use crate::playbook::{Item, Loader, Task, short_name};
 use crate::vars::{PlayInstance, lock};
-use crate::yaml::Node;
+use language::diagnostic::Diagnostic;
+use language::yaml::Node;
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -1,9 +1,9 @@
 //! Role operations of the Galaxy API (version 1).
 
 use super::Api;
-use crate::error::{Diagnostic, Result};
 use crate::install::servers::escaped;
-use modules::host::web::Request;
+use host::clients::http::Request;
+use language::diagnostic::{Diagnostic, Result};
 use serde_json::Value as Json;
 
 /// The maximum number of search results.

@@ -1,12 +1,12 @@
 //! The `constructed` and `generator` plugins, which compute inventories from templates.
 
-use crate::error::{Diagnostic, Result};
 use crate::inventory::builder::InventoryBuilder;
 use crate::inventory::options::{Options, Pairs};
 use crate::inventory::{Inventory, Var, host_names};
-use crate::template::{Binding, Condition, Scope, Templates};
-use crate::yaml::Node;
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Result};
+use language::template::{Binding, Condition, Scope, Templates};
+use language::yaml::Node;
+use protocol::value::{Map, Value};
 use std::path::PathBuf;
 use std::sync::Arc;
 

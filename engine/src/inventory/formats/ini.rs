@@ -1,10 +1,10 @@
 //! INI inventories: host lines, `[group]`, `[group:vars]` and `[group:children]`.
 
 use super::python_literal;
-use crate::error::Diagnostic;
 use crate::inventory::Var;
 use crate::inventory::builder::InventoryBuilder;
-use crate::source::{Place, Source};
+use language::diagnostic::Diagnostic;
+use language::source::{Place, Source};
 use std::collections::HashSet;
 
 enum Section {

@@ -1,8 +1,8 @@
 //! Parses values in INI inventories as Python literals
 //! (<https://docs.python.org/3/reference/lexical_analysis.html#literals>), falling back to strings.
 
-use crate::source::Place;
-use crate::yaml::{Data, Node};
+use language::source::Place;
+use language::yaml::{Data, Node};
 
 /// The maximum nesting depth of lists and dictionaries.
 const DEPTH_LIMIT: usize = 100;
@@ -328,7 +328,7 @@ mod tests {
         ];
         for (text, expected) in table {
             let node = value(text, &Place::nowhere("t"));
-            let shown = node.as_str().map_or_else(|| node.raw().to_string(), modules::value::python_quoted);
+            let shown = node.as_str().map_or_else(|| node.raw().to_string(), protocol::value::python_quoted);
             assert_eq!(shown, expected, "{text}");
         }
         assert!(value(&"[".repeat(100_000), &Place::nowhere("t")).as_str().is_some());

@@ -1,13 +1,13 @@
 //! Inventories that a program prints as JSON: executable scripts called with `--list`, and
 //! Ansible's inventory plugins.
 
-use crate::error::{Diagnostic, Result};
 use crate::inventory::builder::InventoryBuilder;
 use crate::inventory::{Var, host_names};
 use crate::playbook::library;
-use crate::source::Place;
 use indexmap::IndexSet;
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Result};
+use language::source::Place;
+use protocol::value::{Map, Value};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -27,7 +27,7 @@ pub(crate) fn read(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
 pub(crate) fn of_plugin(path: &Path, draft: &mut InventoryBuilder) -> Option<Result<()>> {
     let python = &library::installed()?.python;
     let ask =
-        |args: &[&str]| run(path, crate::python::module(python, "ansible").args(["inventory", "--export", "-i"]).arg(path).args(args));
+        |args: &[&str]| run(path, language::python::module(python, "ansible").args(["inventory", "--export", "-i"]).arg(path).args(args));
     Some(listed(path, &ask, draft))
 }
 
@@ -134,7 +134,7 @@ fn run(path: &Path, command: &mut Command) -> Result<Value> {
     let args: Vec<_> = command.get_args().map(|word| word.to_string_lossy().into_owned()).collect();
     let call = format!("{} {}", path.display(), args.join(" "));
     let failed = |summary: String| Diagnostic::input(summary).at(&Place::nowhere(&path.display().to_string()));
-    let output = crate::source::output::of(command.stdin(Stdio::null()), &call).map_err(|e| {
+    let output = language::files::output::of(command.stdin(Stdio::null()), &call).map_err(|e| {
         Box::new(match e.kind() {
             std::io::ErrorKind::Other => failed(format!("the inventory script is no use: {e}")),
             _ => failed("the inventory script cannot be run".into()).note(e.to_string()).hint("check the interpreter in its first line"),

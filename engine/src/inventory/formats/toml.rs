@@ -1,9 +1,9 @@
 //! TOML inventories. They have the same structure as YAML inventories, except that `children` is a
 //! list of names.
 
-use crate::error::{Diagnostic, Result};
-use crate::source::{Place, Source};
-use crate::yaml::{Data, Node};
+use language::diagnostic::{Diagnostic, Result};
+use language::source::{Place, Source};
+use language::yaml::{Data, Node};
 use std::ops::Range;
 use toml::de::{DeTable, DeValue};
 

@@ -1,12 +1,12 @@
 //! Vagrant inventories: a directory with a Vagrantfile is read through `vagrant ssh-config`.
 
-use crate::error::{Diagnostic, Result};
 use crate::inventory::builder::InventoryBuilder;
 use crate::inventory::sources::folder_of;
 use crate::inventory::{Var, host_names};
-use crate::source::Place;
 use crate::transport::{last_lines, quote, split_args};
-use modules::value::Value;
+use language::diagnostic::{Diagnostic, Result};
+use language::source::Place;
+use protocol::value::Value;
 use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
@@ -79,7 +79,7 @@ fn vagrant(folder: &Path, args: &[&str]) -> Result<Output> {
     command.args(args).current_dir(folder).stdin(Stdio::null());
     // The working directory selects the machines. Vagrant's update check would only add delay.
     command.env_remove("VAGRANT_CWD").env("VAGRANT_CHECKPOINT_DISABLE", "1").env("VAGRANT_NO_COLOR", "1");
-    crate::source::output::of(&mut command, &format!("vagrant {}", args.join(" "))).map_err(|error| {
+    language::files::output::of(&mut command, &format!("vagrant {}", args.join(" "))).map_err(|error| {
         Box::new(match error.kind() {
             std::io::ErrorKind::NotFound => Diagnostic::input("a Vagrantfile is an inventory only where `vagrant` is installed")
                 .hint("install Vagrant, or name an inventory file of the folder"),

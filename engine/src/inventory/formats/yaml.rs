@@ -1,9 +1,9 @@
 //! YAML inventories: groups with `hosts`, `vars` and `children`.
 
-use crate::error::Diagnostic;
 use crate::inventory::Var;
 use crate::inventory::builder::InventoryBuilder;
-use crate::yaml::Node;
+use language::diagnostic::Diagnostic;
+use language::yaml::Node;
 
 const KEYS: [&str; 3] = ["hosts", "vars", "children"];
 
@@ -34,7 +34,7 @@ pub(crate) fn read(root: &Node, draft: &mut InventoryBuilder) {
     }
 }
 
-fn unknown_plugin(name: &modules::value::Value, place: &crate::source::Place) -> Diagnostic {
+fn unknown_plugin(name: &protocol::value::Value, place: &language::source::Place) -> Diagnostic {
     let error = Diagnostic::input(format!("the inventory plugin `{name}` is not supported")).at(place);
     error.hint("it runs where ansible-core is installed beside this program; an executable script that prints JSON needs none")
 }
@@ -47,7 +47,7 @@ fn group(key: &Node, body: &Node, draft: &mut InventoryBuilder) -> Option<String
         let warning = Diagnostic::input(format!("skipping `{name}`: a group must be a dictionary")).at(body.place());
         draft.warn(
             warning
-                .label(format!("this is {}", crate::error::with_article(body.type_name())))
+                .label(format!("this is {}", language::diagnostic::with_article(body.type_name())))
                 .hint("a group has `hosts`, `vars` and `children`"),
         );
         return None;
@@ -61,14 +61,14 @@ fn group(key: &Node, body: &Node, draft: &mut InventoryBuilder) -> Option<String
             continue;
         }
         // `hosts: name` is short for `hosts: {name: }`.
-        let short = [(value.clone(), Node::new(value.place().clone(), crate::yaml::Data::Null))];
+        let short = [(value.clone(), Node::new(value.place().clone(), language::yaml::Data::Null))];
         let entries = match value.data() {
-            crate::yaml::Data::Null => continue,
-            crate::yaml::Data::Str(_) if section != "vars" => &short,
-            crate::yaml::Data::Map(pairs) => pairs.as_slice(),
+            language::yaml::Data::Null => continue,
+            language::yaml::Data::Str(_) if section != "vars" => &short,
+            language::yaml::Data::Map(pairs) => pairs.as_slice(),
             _ => {
                 let error = Diagnostic::input(format!("`{section}` of group `{name}` must be a dictionary")).at(value.place());
-                let error = error.label(format!("this is {}", crate::error::with_article(value.type_name())));
+                let error = error.label(format!("this is {}", language::diagnostic::with_article(value.type_name())));
                 draft.errors.push(if value.as_list().is_some() { error.hint("write `name:` instead of `- name`") } else { error });
                 continue;
             }
@@ -97,9 +97,9 @@ fn entry(section: &str, owner: &str, key: &Node, value: &Node, draft: &mut Inven
 fn host(owner: &str, key: &Node, value: &Node, draft: &mut InventoryBuilder) {
     let Some(vars) = value.as_map().or_else(|| value.is_null().then_some(&[])) else {
         let error = Diagnostic::input("variables of a host must be a dictionary").at(value.place());
-        return draft.errors.push(error.label(format!("this is {}", crate::error::with_article(value.type_name()))));
+        return draft.errors.push(error.label(format!("this is {}", language::diagnostic::with_article(value.type_name()))));
     };
-    if matches!(key.data(), crate::yaml::Data::Int(_) | crate::yaml::Data::Float(_)) {
+    if matches!(key.data(), language::yaml::Data::Int(_) | language::yaml::Data::Float(_)) {
         let text = format!("Host pattern {} must be a string. Enclose integers/floats in quotation marks.", key.raw());
         return draft.errors.push(Diagnostic::input(text).at(key.place()));
     }

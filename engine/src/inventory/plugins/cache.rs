@@ -1,9 +1,9 @@
 //! Caches service responses between runs if `cache: true` is set, in files like Ansible's
 //! `jsonfile` cache.
 
-use crate::error::{Diagnostic, Result};
 use crate::inventory::options::Options;
-use modules::value::Value;
+use language::diagnostic::{Diagnostic, Result};
+use protocol::value::Value;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -34,7 +34,7 @@ pub(super) fn kept(plugin: &str, options: &Options<'_>, ask: impl FnOnce() -> Re
 /// Returns the cache file and timeout for this inventory file, or `None` unless `cache` is on and
 /// the cache plugin is `jsonfile`.
 fn place(plugin: &str, options: &Options<'_>) -> Result<Option<Place>> {
-    use modules::args::FromValue;
+    use modules::shared_arguments::FromValue;
     let text = |name: &str| Ok::<_, Box<Diagnostic>>(options.setting(name)?.map(|value| value.to_string()).filter(|text| !text.is_empty()));
     let wanted = options.setting("cache")?.is_some_and(|value| bool::from_value(&value).unwrap_or(false));
     let kind = text("cache_plugin")?.unwrap_or_else(|| "memory".into());
@@ -52,7 +52,7 @@ fn place(plugin: &str, options: &Options<'_>) -> Result<Option<Place>> {
     // environment that templates may read.
     let path = std::path::absolute(options.file.place().source.path()).unwrap_or_default();
     let asked = format!("{}\n{}", path.display(), options.file.place().source.text());
-    let name = format!("{prefix}{plugin}_engine_{}", &modules::host::digest::content(asked.as_bytes())[..16]);
+    let name = format!("{prefix}{plugin}_engine_{}", &host::formats::digest::content(asked.as_bytes())[..16]);
     Ok(Some(Place { file: options.around.path(&folder).join(name), lasts: (seconds > 0).then(|| Duration::from_secs(seconds)) }))
 }
 

@@ -6,9 +6,9 @@
 //! variables.
 
 use super::{Findings, Found, Plugin};
-use crate::error::Result;
 use crate::inventory::options::Options;
-use modules::value::{Map, Value};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use services::{Api, Failure, encoded};
 

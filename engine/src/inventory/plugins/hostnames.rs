@@ -2,9 +2,9 @@
 //! `DescribeInstances` filter names.
 
 use super::aws_ec2::tags;
-use crate::error::Result;
 use crate::inventory::options::Options;
-use modules::value::{Map, Value};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
 
 /// Filters whose value is in the instance field of the same name.
 const SAME_NAME_FILTERS: &str = "architecture client-token hypervisor iam-instance-profile.arn image-id instance-id instance-lifecycle instance-type \

@@ -5,9 +5,9 @@
 //! for the options, <https://netboxlabs.com/docs/netbox/integrations/rest-api/> for the API.
 
 use super::{Findings, Found, Plugin};
-use crate::error::Result;
 use crate::inventory::options::Options;
-use modules::value::{Map, Value};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use services::{Api, Failure, encoded, page_of};
 use std::time::Duration;
@@ -30,7 +30,9 @@ const RELATED_LISTS: [(&str, &str); 5] = [
 fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     let root = options.needed("NetBox", &["api_endpoint"], &["NETBOX_API"])?;
     let path = |name: &str| {
-        Ok::<_, Box<crate::error::Diagnostic>>(options.text(&[name])?.filter(|path| path != "False").map(|path| options.around.path(&path)))
+        Ok::<_, Box<language::diagnostic::Diagnostic>>(
+            options.text(&[name])?.filter(|path| path != "False").map(|path| options.around.path(&path)),
+        )
     };
     let mut api = Api {
         validate_certs: options.flag("validate_certs", true)?,

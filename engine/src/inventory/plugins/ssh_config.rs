@@ -4,11 +4,11 @@
 //! Source: <https://man.openbsd.org/ssh_config> for the file format.
 
 use super::{Findings, Found, Plugin};
-use crate::error::Result;
 use crate::inventory::options::Options;
 use crate::transport::split_args;
 use indexmap::IndexMap;
-use modules::value::{Map, Value};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
 use services::{Environment, Failure};
 use std::path::{Path, PathBuf};
 

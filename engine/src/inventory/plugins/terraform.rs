@@ -7,10 +7,10 @@
 use super::hostnames;
 use super::terraform_backend::{project, state};
 use super::{Findings, Found, FoundGroup, Plugin};
-use crate::error::{Diagnostic, Result};
 use crate::inventory::options::Options;
 use indexmap::{IndexMap, IndexSet};
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Result};
+use protocol::value::{Map, Value};
 
 /// Reads the machine resources in a state: the types in `MACHINE_TYPES` and those in the file's
 /// `provider_mapping`.

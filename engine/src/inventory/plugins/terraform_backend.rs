@@ -4,10 +4,10 @@
 //! Source: <https://developer.hashicorp.com/terraform/language/backend>.
 
 use super::aws_ec2::connection_of;
-use crate::error::{Diagnostic, Result};
 use crate::inventory::options::Options;
-use modules::host::web::{self, Request};
-use modules::value::Value;
+use host::clients::http::{self, Request};
+use language::diagnostic::{Diagnostic, Result};
+use protocol::value::Value;
 use services::{Environment, Failure};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -155,7 +155,7 @@ fn fetch_from_http(config: &Config, options: &Options<'_>) -> Result<Value> {
         ..Request::get(address)
     };
     let answer = services::ask(&request, &options.around, |_| false).map_err(|failure| options.failed(*failure))?;
-    let place = web::without_password(address);
+    let place = http::without_password(address);
     match answer.status.unwrap_or_default() {
         200 => parse_state(&answer.body, &place, options),
         204 | 404 => Err(options.failed(Failure::new(format!("there is no state at {place}")).hint("apply the project first"))),

@@ -133,7 +133,7 @@ fn machines_of_a_state() {
     let folder = folder(&[("terraform.tfstate", STATE)]);
     let read = |name: &str, text: String| {
         fs::write(folder.path().join(name), text).unwrap();
-        read_at(&folder, &[name]).unwrap_or_else(|e| panic!("{}", crate::error::render_all(&e, false)))
+        read_at(&folder, &[name]).unwrap_or_else(|e| panic!("{}", language::diagnostic::render_all(&e, false)))
     };
     let path = folder.path().join("terraform.tfstate").display().to_string();
     let of_state = |more: &str| {

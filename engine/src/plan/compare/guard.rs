@@ -207,7 +207,7 @@ impl Guard {
         }
         if result.status == Status::Failed && !result.is_failure() {
             let planned = rows.iter().filter(|(_, row)| !row.is_unknown() && !row.is_forgiven()).flat_map(|(_, row)| &row.changes);
-            state.not_made.extend(planned.filter(|change| change.action != modules::change::Action::Run).cloned());
+            state.not_made.extend(planned.filter(|change| change.action != protocol::change::Action::Run).cloned());
             // Later tasks may already have been prepared speculatively.
             state.running.clear();
         }

@@ -4,12 +4,12 @@ use super::{Rules, covers_action, fields, is_open, is_open_package, is_package_t
 use crate::event::Status;
 use crate::plan::unreported::UnreportedAction;
 use crate::plan::{PlannedChange, PlannedField, Row, part};
-use crate::vault::COVER;
-use modules::change::Action;
-use modules::host::review::UNPREDICTABLE_TASK;
-use modules::protocol::review::{ReviewedChange, ReviewedField};
-use modules::value::GAP;
-use modules::wire::ReviewedPackages;
+use host::review::UNPREDICTABLE_TASK;
+use language::vault::REDACTED;
+use protocol::change::Action;
+use protocol::messages::ReviewedPackages;
+use protocol::review::{ReviewedChange, ReviewedField};
+use protocol::value::GAP;
 use std::collections::HashSet;
 use std::path::Path;
 
@@ -195,7 +195,7 @@ impl TaskReview {
 
 /// Returns true if a name has placeholders for unknown or redacted parts.
 fn is_pattern(name: &str) -> bool {
-    name.contains(GAP) || name.contains(COVER)
+    name.contains(GAP) || name.contains(REDACTED)
 }
 
 fn run(kind: &str, name: &str) -> ReviewedChange {

@@ -2,8 +2,8 @@
 //! different targets.
 
 use super::super::actions::known_module;
-use super::super::routing::{self, Route};
-use crate::plugins::{self, Kind, Plugin};
+use language::collections::redirects::{self, Route};
+use language::plugins::{self, Kind, Plugin};
 use std::path::{Path, PathBuf};
 
 const ACTION: [&str; 1] = ["action"];
@@ -24,7 +24,7 @@ pub(in crate::playbook) struct Meaning {
 /// Returns a message if a redirect cannot be followed.
 pub(in crate::playbook) fn meaning(name: &str, near: &Path) -> Result<Meaning, String> {
     let near = [near.to_path_buf()];
-    let sent = routing::follow(&ACTION, name, &near)?;
+    let sent = redirects::follow(&ACTION, name, &near)?;
     if sent.name != name && known_module(&sent.name) {
         return Ok(Meaning { module: sent, action: None });
     }
@@ -33,7 +33,7 @@ pub(in crate::playbook) fn meaning(name: &str, near: &Path) -> Result<Meaning, S
         // elsewhere.
         return Ok(Meaning { module: Route { name: name.to_owned(), ..sent.clone() }, action: Some(sent.name) });
     }
-    Ok(Meaning { module: routing::follow(&MODULE, name, &near)?, action: None })
+    Ok(Meaning { module: redirects::follow(&MODULE, name, &near)?, action: None })
 }
 
 /// Returns true if the `module_defaults` entry `name` applies to `module`: both resolve to the same module or action after redirects.
@@ -50,8 +50,8 @@ pub(crate) fn is_same(name: &str, module: &str, near: &Path) -> bool {
 /// Returns the Python action plugin that implements a fully qualified module name.
 pub(super) fn action(name: &str) -> Option<Plugin> {
     let near: Vec<PathBuf> = plugins::bases().iter().map(|base| base.join("site.yml")).collect();
-    let chosen = routing::action_plugin(name, &near);
-    python_action(&routing::follow(&ACTION, chosen.as_deref().unwrap_or(name), &near).ok()?.name)
+    let chosen = redirects::action_plugin(name, &near);
+    python_action(&redirects::follow(&ACTION, chosen.as_deref().unwrap_or(name), &near).ok()?.name)
 }
 
 /// Returns the Python action plugin of this name, if there is one.

@@ -1,16 +1,15 @@
 //! Parses a task's module and arguments, in every form that Ansible accepts.
 
-use crate::error::{Diagnostic, Result};
 use crate::playbook::actions::{is_command, is_command_option, known_module, known_names, short_name, takes_text};
 use crate::playbook::controller_actions::{self, Trait};
-use crate::playbook::key_value;
 use crate::playbook::key_value::{Finder, Unbalanced};
 use crate::playbook::keywords::{is_template, kind};
 use crate::playbook::reader::Reader;
 use crate::playbook::task_action::file_mode::decimal_mode;
-use crate::playbook::{Action, Vars, library};
-use crate::source::{Place, Source};
-use crate::yaml::{Data, Node};
+use crate::playbook::{Action, Vars, key_value, library};
+use language::diagnostic::{Diagnostic, Result};
+use language::source::{Place, Source};
+use language::yaml::{Data, Node};
 
 /// Ansible modules whose names look like typos of other modules.
 const LOOKALIKE_MODULES: [&str; 2] = ["dnf5", "pip3"];
@@ -21,7 +20,7 @@ fn is_slip(name: &str) -> bool {
     let short = short_name(name);
     // A fully qualified collection name is not a typo.
     let foreign = name.split('.').count() > 2 && !name.starts_with("ansible.");
-    !foreign && !LOOKALIKE_MODULES.contains(&short) && known_names().any(|known| modules::args::is_slip(short, known))
+    !foreign && !LOOKALIKE_MODULES.contains(&short) && known_names().any(|known| modules::shared_arguments::is_slip(short, known))
 }
 
 /// Builds the error for an unknown module, suggesting the closest name.

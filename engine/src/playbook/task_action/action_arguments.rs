@@ -1,8 +1,8 @@
 //! Documentation for the arguments of controller actions, as printed by `engine modules`.
 
 use super::controller_actions::{Action, FREE};
-use modules::args::{Argument, Kind};
 use modules::registry;
+use modules::shared_arguments::{Argument, Kind};
 
 /// An argument's name, type, default and description.
 type Described = (&'static str, &'static str, &'static str, &'static str);

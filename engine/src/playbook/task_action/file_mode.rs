@@ -1,10 +1,10 @@
 //! Detects file modes that are mistakenly written as decimal numbers.
 
-use crate::error::Diagnostic;
 use crate::playbook::short_name;
-use crate::yaml::{Data, Node};
-use modules::args::Kind;
+use language::diagnostic::Diagnostic;
+use language::yaml::{Data, Node};
 use modules::registry;
+use modules::shared_arguments::Kind;
 
 /// Returns a warning for a file mode such as `644`. YAML parses it as a decimal number, so the file
 /// gets different permissions than intended.
@@ -31,8 +31,8 @@ pub(super) fn decimal_mode(module: &str, name: &str, value: &Node) -> Option<Dia
 #[cfg(test)]
 mod tests {
     use super::decimal_mode;
-    use crate::source::Source;
-    use crate::yaml;
+    use language::source::Source;
+    use language::yaml;
 
     fn warning(module: &str, name: &str, written: &str) -> Option<String> {
         let source = Source::new("site.yaml", format!("{name}: {written}\n"));

@@ -1,6 +1,6 @@
 //! Splits the string form of a module's arguments into `key=value` words, as Ansible does.
 
-use crate::source::Place;
+use language::source::Place;
 
 const DELIMITERS: [(&str, &str); 3] = [("{{", "}}"), ("{%", "%}"), ("{#", "#}")];
 

@@ -1,7 +1,7 @@
 //! Routes an agent's request for the approval of changes to the task that sent it the request.
 
-use modules::change::Change;
-use modules::fast::HashMap;
+use protocol::change::Change;
+use protocol::hash_map::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{mpsc, oneshot};
 

@@ -1,6 +1,6 @@
 //! Answers an agent's mid-task query for the packages that later tasks in the plan will install.
 
-use modules::fast::HashMap;
+use protocol::hash_map::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Computes the package names. It is called only on request, and a host that already has all its

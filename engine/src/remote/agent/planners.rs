@@ -2,9 +2,9 @@
 //! agents as the plan proceeds.
 
 use super::Agent;
-use crate::error::Result;
-use modules::fast::HashMap;
-use modules::wire::ToAgent;
+use language::diagnostic::Result;
+use protocol::hash_map::HashMap;
+use protocol::messages::ToAgent;
 use std::sync::Arc;
 use tokio::sync::{Mutex, MutexGuard};
 

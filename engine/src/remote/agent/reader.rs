@@ -1,15 +1,15 @@
 //! Reads an agent's messages: routes responses to their callers and serves content requests.
 
 use super::{Callbacks, Running, Waiting, gone, lock};
-use crate::error::{Diagnostic, Kind};
 use crate::remote::compression::{Compression, Link};
 use crate::remote::contents::Contents;
 use crate::remote::frames::{frame, send_content, send_full_agent};
 use crate::remote::package_files::PackageLists;
 use crate::remote::startup::executable::Executable;
 use crate::transport::{Ending, Tail, lost};
-use modules::protocol::review::{APPROVAL, APPROVED};
-use modules::wire::{self, FromAgent, Response, Status, ToAgent};
+use language::diagnostic::{Diagnostic, Kind};
+use protocol::messages::{self, FromAgent, Response, Status, ToAgent};
+use protocol::review::{APPROVAL, APPROVED};
 use std::io;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -104,24 +104,24 @@ impl Reader {
                 let (frames, packages) = (self.frames.clone(), self.packages.clone());
                 tokio::spawn(async move {
                     let found = packages.find(names).await;
-                    if let Some((frames, answer)) = frames.upgrade().zip(wire::encode(&ToAgent::PackageFiles(found.to_vec())).ok()) {
+                    if let Some((frames, answer)) = frames.upgrade().zip(messages::encode(&ToAgent::PackageFiles(found.to_vec())).ok()) {
                         // If the agent has exited, it no longer needs a reply.
                         let _ = frames.send(answer).await;
                     }
                 });
             }
-            FromAgent::NeedBlob { hash, .. } if hash == wire::FULL_AGENT => {
+            FromAgent::NeedBlob { hash, .. } if hash == messages::FULL_AGENT => {
                 if let Some((frames, full)) = self.frames.upgrade().zip(self.full.clone()) {
                     tokio::spawn(async move { send_full_agent(&full, &frames).await });
                 }
             }
-            FromAgent::NeedBlob { hash, .. } if hash == wire::LATER_PACKAGES => {
+            FromAgent::NeedBlob { hash, .. } if hash == messages::LATER_PACKAGES => {
                 // An agent runs requests in order, so the oldest is the current request.
                 let id = lock(&self.waiting).runs.iter().min_by_key(|(number, _)| **number).map(|(_, run)| run.id);
                 let (frames, later) = (self.frames.clone(), self.callbacks.later_packages.clone());
                 tokio::spawn(async move {
                     let names = tokio::task::spawn_blocking(move || later.names(id)).await.unwrap_or_default();
-                    let answer = wire::encode(&ToAgent::Blob { hash, data: names.join("\n").into_bytes(), last: true });
+                    let answer = messages::encode(&ToAgent::Blob { hash, data: names.join("\n").into_bytes(), last: true });
                     if let Some((frames, answer)) = frames.upgrade().zip(answer.ok()) {
                         let _ = frames.send(answer).await;
                     }
@@ -138,7 +138,7 @@ impl Reader {
                         _ => false,
                     };
                     let data = if is_approved { APPROVED.to_vec() } else { Vec::new() };
-                    if let Some((frames, answer)) = frames.upgrade().zip(wire::encode(&ToAgent::Blob { hash, data, last: true }).ok()) {
+                    if let Some((frames, answer)) = frames.upgrade().zip(messages::encode(&ToAgent::Blob { hash, data, last: true }).ok()) {
                         // If the agent has exited, it no longer needs a reply.
                         let _ = frames.send(answer).await;
                     }
@@ -156,7 +156,7 @@ impl Reader {
                     let (contents, mut compression) = (self.contents.clone(), Compression::new(self.link.clone()));
                     tokio::task::spawn_blocking(move || {
                         // The agent never requests more than fits in one message.
-                        let small = wire::encode(&ToAgent::SmallBlobs(contents.small(hashes)));
+                        let small = messages::encode(&ToAgent::SmallBlobs(contents.small(hashes)));
                         let _ = small.map(|frame| frames.blocking_send(compression.frame(frame)));
                     });
                 }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::transport::Tail;
-use modules::wire::{PIECE, Status};
+use protocol::messages::{PIECE, Status};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 
 fn request(id: u64) -> Box<Request> {
@@ -22,7 +22,7 @@ struct FakeAgent {
 
 impl FakeAgent {
     async fn say(&mut self, message: &FromAgent) {
-        self.to.write_all(&wire::encode(message).unwrap()).await.unwrap();
+        self.to.write_all(&messages::encode(message).unwrap()).await.unwrap();
     }
     async fn hear(&mut self) -> ToAgent {
         let mut frame = vec![0; 4];
@@ -30,12 +30,12 @@ impl FakeAgent {
         let length = u32::from_le_bytes([frame[0], frame[1], frame[2], frame[3] & 0x7f]) as usize;
         frame.resize(4 + length, 0);
         self.from.read_exact(&mut frame[4..]).await.unwrap();
-        wire::read_frame(&mut frame.as_slice()).unwrap().unwrap()
+        messages::read_frame(&mut frame.as_slice()).unwrap().unwrap()
     }
 }
 
 async fn pair(contents: Contents, code: i32) -> (Agent, FakeAgent) {
-    let (agent, far) = connect_with_version(wire::VERSION, contents, code).await;
+    let (agent, far) = connect_with_version(messages::VERSION, contents, code).await;
     (agent.unwrap(), far)
 }
 
@@ -65,7 +65,7 @@ async fn connect_with_version(version: &str, contents: Contents, code: i32) -> (
 #[tokio::test]
 async fn an_agent_of_another_version_is_refused() {
     let error = connect_with_version("9.9.9", Contents::default(), 0).await.0.err().unwrap();
-    assert_eq!(error.summary, format!("the agent on web is of version 9.9.9, not {}", wire::VERSION));
+    assert_eq!(error.summary, format!("the agent on web is of version 9.9.9, not {}", messages::VERSION));
 }
 
 #[tokio::test]
@@ -94,7 +94,7 @@ async fn changes_that_are_told_early_come_first() {
     let (agent, mut far) = pair(Contents::default(), 0).await;
     let answer = agent.ask(request(3)).await.unwrap();
     let ToAgent::Run(request) = far.hear().await else { panic!("no request") };
-    let changes = |names: &[&str]| names.iter().map(|name| Change::new(modules::change::Action::Create, "file", *name)).collect();
+    let changes = |names: &[&str]| names.iter().map(|name| Change::new(protocol::change::Action::Create, "file", *name)).collect();
     far.say(&FromAgent::Changes { id: request.id, after: 0, changes: changes(&["a", "wrong"]) }).await;
     far.say(&FromAgent::Changes { id: request.id, after: 1, changes: changes(&["b"]) }).await;
     far.say(&FromAgent::Done(Response { changes: changes(&["c"]), ..response(request.id) })).await;
@@ -106,7 +106,7 @@ async fn changes_that_are_told_early_come_first() {
 async fn small_contents_come_together() {
     let contents = Contents::default();
     let known = ["a", "b"].map(|text| contents.keep(text.into()));
-    let large = contents.keep(vec![0; wire::SMALL as usize + 1]);
+    let large = contents.keep(vec![0; messages::SMALL as usize + 1]);
     let (_agent, mut far) = pair(contents, 0).await;
     far.say(&FromAgent::NeedSmallBlobs(vec![known[0].clone(), "none".into(), large, known[1].clone()])).await;
     let ToAgent::SmallBlobs(all) = far.hear().await else { panic!("no content") };

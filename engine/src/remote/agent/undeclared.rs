@@ -1,9 +1,9 @@
 //! The `FindUndeclared` message. A ledger's names are prefetched to avoid an extra round trip.
 
 use super::{Agent, gone, lock, unreadable_ledger};
-use crate::error::Result;
-use modules::ledger::{Name, Run};
-use modules::wire::{FromAgent, ToAgent, Undeclared};
+use language::diagnostic::Result;
+use protocol::ledger::{Name, Run};
+use protocol::messages::{FromAgent, ToAgent, Undeclared};
 
 impl Agent {
     /// Returns the resources in the ledger that would be left undeclared if the run ended now.

@@ -1,14 +1,14 @@
 //! Plans tasks for users and logins that do not exist until the plan is applied.
 
 use super::{Host, PendingResponse};
-use crate::error::{Diagnostic, Result};
 use crate::remote::Shared;
 use crate::remote::agent::answered;
 use crate::transport::Become;
-use modules::change::Action;
-use modules::host::overlay::Overlay;
-use modules::value::{Map, Value};
-use modules::wire::{Request, Response, Status};
+use host::overlay::Overlay;
+use language::diagnostic::{Diagnostic, Result};
+use protocol::change::Action;
+use protocol::messages::{Request, Response, Status};
+use protocol::value::{Map, Value};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 

@@ -4,13 +4,13 @@
 mod script;
 
 use super::agent_log;
-use crate::error::{Diagnostic, Kind, Result};
 use crate::remote::escalation;
 use crate::remote::escalation::Escalation;
 use crate::remote::program::Program;
 use crate::remote::startup::executable::{Executable, Form};
 use crate::transport::{Become, Channel, Ending, StartError, TAIL, Tail, Transport, lost};
-use modules::wire::RunIdentity;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::messages::RunIdentity;
 use script::{Place, arguments, script};
 use std::path::Path;
 use std::pin::pin;

@@ -1,8 +1,8 @@
 //! Privilege escalation: builds the `sudo`, `su` or `doas` command, and handles its prompts and
 //! errors.
 
-use crate::error::{Diagnostic, Kind, Result};
 use crate::transport::{Become, Tail, quote, refuse_user, split_args};
+use language::diagnostic::{Diagnostic, Kind, Result};
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 
 /// The custom prompt passed to sudo.

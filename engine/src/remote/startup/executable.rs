@@ -1,8 +1,8 @@
 //! An agent executable to send to hosts, either embedded in this program or read from a file.
 
-use crate::error::{Diagnostic, Kind, Result};
 use crate::remote::startup::digest_cache;
 use crate::remote::startup::machine::{MACHINES, Machine};
+use language::diagnostic::{Diagnostic, Kind, Result};
 use liblzma::read::XzEncoder;
 use std::fs::File;
 use std::io::{self, Read};

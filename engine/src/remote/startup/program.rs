@@ -1,9 +1,9 @@
 //! The agents that this program can send to hosts, by platform.
 
-use crate::error::{Diagnostic, Kind, Result};
 use crate::remote::startup::executable::{Executable, Identity};
 use crate::remote::startup::machine::Machine;
-use modules::fast::HashMap;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::hash_map::HashMap;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};

@@ -1,6 +1,6 @@
 //! Compresses content for remote hosts if that speeds up the transfer.
 
-use modules::wire::{self, PIECE};
+use protocol::messages::{self, PIECE};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -89,7 +89,7 @@ impl Compression {
             return frame;
         }
         let (size, begun) = (frame.len(), Instant::now());
-        let compressed = wire::compressed(frame);
+        let compressed = messages::compressed(frame);
         if compressed.len() == size {
             self.left_alone = CHUNKS_TO_SKIP;
         } else {
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     fn frame() -> Vec<u8> {
-        wire::encode(&"a line\n".repeat(PIECE / 6)).unwrap()
+        messages::encode(&"a line\n".repeat(PIECE / 6)).unwrap()
     }
 
     #[test]

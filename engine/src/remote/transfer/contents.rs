@@ -1,10 +1,10 @@
 //! A store of file content that agents can request by hash.
 
-use crate::error::{Diagnostic, Kind, Result};
-use crate::source::Unchanged;
-use modules::host::digest::{self, Naming};
-use modules::wire::{SMALL, SmallBlob};
+use host::formats::digest::{self, Naming};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::files::file_cache::FileCache;
 use protocol::byte_text;
+use protocol::messages::{SMALL, SmallBlob};
 use std::collections::{HashMap, VecDeque};
 use std::fs::File;
 use std::io::{self, Read};
@@ -16,7 +16,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 pub struct Contents {
     kept: Mutex<HashMap<String, Kept>>,
     /// Cached hashes of files and strings, so that content sent to many hosts is hashed once.
-    files: Unchanged<String>,
+    files: FileCache<String>,
     texts: Mutex<VecDeque<(Arc<str>, String)>>,
 }
 
@@ -65,10 +65,10 @@ impl Contents {
                 file.metadata().map_or(HASH_BUFFER_BYTES, |found| (found.len() as usize + 1).clamp(1 << 10, HASH_BUFFER_BYTES))
             };
             let named = File::open(path).and_then(|file| io::copy(&mut io::BufReader::with_capacity(room(&file), file), &mut naming));
-            named.map_err(|e| crate::source::unreadable(path, &e))?;
+            named.map_err(|e| language::files::unreadable(path, &e))?;
             Ok(naming.name())
         })?;
-        crate::source::inputs::note(path, hash.clone());
+        language::files::inputs::note(path, hash.clone());
         // The most recently seen file is the most likely to still exist.
         let mut kept = self.lock();
         if !matches!(kept.get(&hash), Some(Kept::Memory(_))) {

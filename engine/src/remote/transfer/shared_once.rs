@@ -1,8 +1,8 @@
 //! A lazily created value that is shared by concurrent callers.
 
-use crate::error::{Diagnostic, Kind, Result};
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
+use language::diagnostic::{Diagnostic, Kind, Result};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 type Creation<T> = Shared<BoxFuture<'static, Result<T>>>;

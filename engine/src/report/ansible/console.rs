@@ -20,7 +20,7 @@ impl Console {
     /// # Errors
     /// The log cannot be opened for writing.
     pub fn logging(path: &Path) -> std::io::Result<Console> {
-        let log = crate::source::written::log(path)?;
+        let log = language::files::write::log(path)?;
         let user = ["USER", "LOGNAME"].iter().find_map(|name| std::env::var(name).ok()).unwrap_or_default();
         Ok(Console { log: Some(Mutex::new(log)), user })
     }
@@ -41,7 +41,7 @@ impl Console {
     fn note(&self, level: &str, text: &str) {
         let text = text.trim_matches('\n');
         let Some(log) = self.log.as_ref().filter(|_| !text.is_empty()) else { return };
-        let now = crate::template::local_time("%Y-%m-%d %H:%M:%S,%f");
+        let now = language::template::local_time("%Y-%m-%d %H:%M:%S,%f");
         let to_milliseconds = &now[..now.len().saturating_sub(3)];
         // Keep printing even if the log cannot be written, as on a full disk.
         let _ =

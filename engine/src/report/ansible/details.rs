@@ -3,7 +3,7 @@
 use super::Style;
 use crate::event::{Status, TaskName, TaskResult};
 use crate::playbook::short_name;
-use modules::value::{Map, Value};
+use protocol::value::{Map, Value};
 use serde::Serialize;
 
 /// Fields omitted for `debug`, which prints only its message or variable.
@@ -91,7 +91,7 @@ impl Style {
                 }
             }
         }
-        let text = crate::template::to_folded_yaml(&map.into(), layout.indentation, layout.yaml_width, readable);
+        let text = language::template::to_folded_yaml(&map.into(), layout.indentation, layout.yaml_width, readable);
         let before = " ".repeat(layout.indentation);
         text.lines().map(|line| if line.is_empty() { "\n".to_owned() } else { format!("\n{before}{line}") }).collect()
     }

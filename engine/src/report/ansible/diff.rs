@@ -6,7 +6,7 @@ use crate::plan::unified_diff;
 use crate::report::legible::lines;
 use crate::report::paint::Paint;
 use crate::report::plan::text::paint_line;
-use modules::value::Value;
+use protocol::value::Value;
 
 /// Returns a result's rendered diffs, each followed by an empty line.
 pub(in crate::report) fn of_result(result: &TaskResult, paint: Paint, context_lines: usize) -> Vec<String> {

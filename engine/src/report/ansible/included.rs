@@ -4,7 +4,7 @@ use crate::event::{Status, TaskName, TaskResult};
 use crate::playbook::short_name;
 use crate::report::legible::line;
 use indexmap::IndexMap;
-use modules::value::Value;
+use protocol::value::Value;
 
 /// A step ID, the included file, and the loop item.
 type Inclusion = (u32, String, String);

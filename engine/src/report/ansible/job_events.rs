@@ -52,7 +52,7 @@ struct State {
 }
 
 pub(super) fn now() -> String {
-    crate::template::local_time("%Y-%m-%dT%H:%M:%S.%f%z")
+    language::template::local_time("%Y-%m-%dT%H:%M:%S.%f%z")
 }
 
 impl JobEvents {

@@ -44,7 +44,7 @@ impl JobFiles {
         let path = self.folder.join(format!("{uuid}-partial.json"));
         let staged = path.with_extension("json.tmp");
         // On failure, the event is lost but the run continues.
-        let _ = crate::source::written::private(&staged, event.to_string().as_bytes()).and_then(|()| std::fs::rename(&staged, &path));
+        let _ = language::files::write::private(&staged, event.to_string().as_bytes()).and_then(|()| std::fs::rename(&staged, &path));
     }
 }
 

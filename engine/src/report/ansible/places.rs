@@ -1,9 +1,9 @@
 //! Formats source locations and excerpts as Ansible does.
 
-use crate::error::Diagnostic;
 use crate::event::TaskName;
 use crate::report::legible::{line, lines};
-use crate::source::Place;
+use language::diagnostic::Diagnostic;
+use language::source::Place;
 use std::fmt::Write;
 
 /// Returns Ansible's `task path: <file>:<line>` line for a task.

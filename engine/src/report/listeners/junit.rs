@@ -112,7 +112,7 @@ impl Junit {
     fn write(&self, playbook: &str) {
         let name = Path::new(playbook).file_stem().unwrap_or_default().to_string_lossy().into_owned();
         let folder = &self.options.output_dir;
-        let path = folder.join(format!("{name}-{}.xml", crate::template::local_time("%s.%f")));
+        let path = folder.join(format!("{name}-{}.xml", language::template::local_time("%s.%f")));
         let written = std::fs::create_dir_all(folder);
         if let Err(error) = written.and_then(|()| std::fs::write(&path, render(&name, &lock(&self.cases)))) {
             regret(&format!("`junit` cannot write {}", path.display()), &error.to_string());

@@ -29,7 +29,7 @@ impl LogPlays {
 
 /// Formats a result as a timestamped log line.
 fn entry(event: &JobEvent, category: &str) -> String {
-    let now = crate::template::local_time("%b %d %Y %H:%M:%S");
+    let now = language::template::local_time("%b %d %Y %H:%M:%S");
     let playbook = text(&event.data, "playbook");
     let playbook = playbook.rsplit('/').next().unwrap_or(playbook);
     let result = event.data.get("res").cloned().unwrap_or(Json::Null);

@@ -38,7 +38,7 @@ impl ProfileTasks {
     /// Formats the line below a task heading: the current time, the previous task's duration, and
     /// the total elapsed time.
     fn stamp(&self, last: Duration) -> String {
-        let now = crate::template::local_time("%A %d %B %Y  %H:%M:%S");
+        let now = language::template::local_time("%A %d %B %Y  %H:%M:%S");
         let line = format!("{now} ({}){:>17}", format_duration(last), format_duration(self.began.elapsed()));
         format!("{line} {}\n", "*".repeat(WIDTH.saturating_sub(line.chars().count() + 1).max(3)))
     }

@@ -1,9 +1,9 @@
 //! Runs custom callback plugins written in Python.
 
 use super::{JobEvent, Listener, regret};
-use crate::plugins::callbacks::{Callbacks, Said};
 use crate::report::output::{print_painted, tell_painted};
 use crate::vars::lock;
+use language::plugins::callbacks::{Callbacks, Said};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 use std::sync::Mutex;

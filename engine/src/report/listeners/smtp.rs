@@ -3,7 +3,7 @@
 use super::PATIENCE;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use modules::host::web::{Request, secured};
+use host::clients::http::{Request, secured};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 

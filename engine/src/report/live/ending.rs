@@ -8,7 +8,7 @@ use crate::report::paint::Paint;
 use crate::report::plan::text::names;
 use indexmap::{IndexMap, IndexSet};
 use language::printable::brief;
-use modules::value::Value;
+use protocol::value::Value;
 use std::fmt::Write;
 use std::sync::Arc;
 use std::time::Duration;

@@ -6,7 +6,7 @@
 use super::outline::Source;
 use crate::plan::{Plan, PlannedChange, PlannedTask, Row};
 use indexmap::IndexMap;
-use modules::change::Action;
+use protocol::change::Action;
 use std::collections::HashMap;
 
 /// The maximum number of tasks listed as causes.

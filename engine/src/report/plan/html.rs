@@ -94,8 +94,8 @@ mod tests {
     use super::*;
     use crate::event::{Changed, Status};
     use crate::plan::{PlannedChange, PlannedField, PlannedPlay, PlannedTask, Row};
-    use modules::change::Action;
-    use modules::value::Value;
+    use protocol::change::Action;
+    use protocol::value::Value;
 
     const HOSTILE: &str = "</script><script>alert(1)</script><!--\u{2028}&lt;\"'";
 

@@ -7,7 +7,7 @@
 use crate::event::Status;
 use crate::plan::{Plan, PlannedChange, Row};
 use crate::report::legible::xml;
-use modules::change::Action;
+use protocol::change::Action;
 use std::fmt::Write;
 
 /// Renders the plan as XML.

@@ -1,15 +1,14 @@
 //! Renders a plan as Markdown for a pull request comment. Hosts with the same changes are grouped,
 //! and details are collapsed.
 
-use super::outline;
 use super::outline::{Entry, Group, Outline, Source, TaskSummary};
-use super::rolling_update;
 use super::rolling_update::Rollout;
 use super::text::summary;
+use super::{outline, rolling_update};
 use crate::plan::{Plan, PlannedChange, PlannedTask, Row};
 use crate::report::alike::OWN_NAME;
 use crate::report::legible::markdown::{code, fenced, within_html, words};
-use modules::change::Action;
+use protocol::change::Action;
 use std::fmt::Write;
 
 /// The first line of every rendered plan, used to find and replace an earlier comment.
@@ -299,7 +298,7 @@ mod tests {
     use super::*;
     use crate::event::{Changed, Status};
     use crate::plan::{PlannedField, PlannedPlay};
-    use modules::value::Value;
+    use protocol::value::Value;
 
     fn plan(hosts: &[String], diff: &str) -> Plan {
         let field = PlannedField {

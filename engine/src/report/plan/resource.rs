@@ -4,7 +4,7 @@
 use super::outline;
 use crate::plan::{PlannedChange, PlannedField};
 use crate::report::legible;
-use modules::change::Action;
+use protocol::change::Action;
 
 /// A line of changes.
 pub(super) struct ResourceLine<'a> {
@@ -154,7 +154,7 @@ fn hunks(text: &str) -> Vec<(Option<usize>, Vec<&str>)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use modules::value::Value;
+    use protocol::value::Value;
 
     fn told(action: Action, text: &str) -> Option<(Option<String>, String)> {
         let field = PlannedField {

@@ -4,7 +4,7 @@ use crate::event::Status;
 use crate::plan::{Plan, PlannedTask, Row};
 use crate::report::legible;
 use indexmap::IndexSet;
-use modules::fast::HashMap;
+use protocol::hash_map::HashMap;
 
 /// The maximum number of tasks listed.
 const MAX_LISTED_TASKS: usize = 5;

@@ -1,17 +1,16 @@
 //! Renders a plan as text. Hosts with the same changes are grouped, and each change appears under
 //! its role, followed by its task.
 
-use super::outline;
 use super::outline::{Entry, Group, Outline, Source, TaskSummary};
 use super::resource::{self, ResourceLine};
-use super::rolling_update;
 use super::rolling_update::Rollout;
 use super::wrapping::WrappedLine;
+use super::{outline, rolling_update};
 use crate::plan::{Plan, PlannedChange, PlannedTask, Row};
 use crate::report::alike::OWN_NAME;
 use crate::report::legible;
 use crate::report::paint::{Paint, columns};
-use modules::change::Action;
+use protocol::change::Action;
 use std::fmt::Write;
 
 /// Longer host lists are collapsed into ranges.

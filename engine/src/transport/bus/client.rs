@@ -1,8 +1,8 @@
 //! The NATS connection, and the permissions that it needs.
 
 use super::keys::BusFolder;
-use crate::error::{Diagnostic, Kind, Result};
 use async_nats::{Client, ConnectErrorKind, ConnectOptions, ServerAddr};
+use language::diagnostic::{Diagnostic, Kind, Result};
 use percent_encoding::percent_decode_str;
 use std::time::Duration;
 

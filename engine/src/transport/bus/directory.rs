@@ -2,9 +2,9 @@
 
 use super::keys::{BusFolder, KeyLine};
 use super::messages::{Announcement, PROTOCOL, WORKERS, decode};
-use crate::error::{Diagnostic, Kind, Result};
 use async_nats::Client;
 use futures::StreamExt;
+use language::diagnostic::{Diagnostic, Kind, Result};
 use sha2::{Digest, Sha256};
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -1,9 +1,9 @@
 //! The keys that controllers and workers use to authenticate each other, regardless of who runs the
 //! bus.
 
-use crate::error::{Diagnostic, Kind, Result};
-use crate::source::Source;
 use data_encoding::BASE64;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::source::Source;
 use std::fmt::Write as _;
 use std::io::Write as _;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};

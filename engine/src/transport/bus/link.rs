@@ -5,12 +5,11 @@ use super::messages::{FromWorker, Hello, PROTOCOL, Stream, ToWorker, Trouble, We
 use super::pieces::Sent;
 use super::streams::{Input, ROOM};
 use super::tunnel::Tunnel;
-use crate::error::{Diagnostic, Kind, Result};
-use crate::transport::StartError;
 use crate::transport::ssh::NO_CHANNEL;
-use crate::transport::{Channel, Connection, lost};
+use crate::transport::{Channel, Connection, StartError, lost};
 use async_nats::Client;
 use futures::StreamExt;
+use language::diagnostic::{Diagnostic, Kind, Result};
 use ring::rand::{SecureRandom, SystemRandom};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU32, Ordering};

@@ -1,8 +1,8 @@
 //! The messages for discovery, the handshake and the tunnel.
 
-use crate::error::{Diagnostic, Kind};
 use crate::transport::Connection;
-use modules::wire::bytes;
+use language::diagnostic::{Diagnostic, Kind};
+use protocol::messages::bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 

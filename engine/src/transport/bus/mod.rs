@@ -33,10 +33,10 @@ pub(crate) use link::Route;
 pub(crate) use runs::{KeptRun, LeftRun, RunRecord};
 
 use super::{Connection, ConnectionKind, Transport};
-use crate::error::Result;
 use async_nats::Client;
 use directory::Directory;
 use keys::KeyPair;
+use language::diagnostic::Result;
 use link::Link;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};

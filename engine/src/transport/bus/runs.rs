@@ -10,11 +10,11 @@
 use super::Bus;
 use super::keys::{KeyLine, KeyPair};
 use super::messages::{PROTOCOL, decode, encode};
-use crate::error::{Diagnostic, Kind, Result};
 use async_nats::Client;
 use async_nats::jetstream::{self, kv};
 use bytes::Bytes;
 use futures::TryStreamExt;
+use language::diagnostic::{Diagnostic, Kind, Result};
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -7,11 +7,11 @@ use super::messages::{Announcement, FromWorker, Hello, PROTOCOL, Stream, ToWorke
 use super::pieces::Received;
 use super::streams::ROOM;
 use super::tunnel::{PIECE, Tunnel};
-use crate::error::{Diagnostic, Kind, Result};
 use crate::transport::{Channel, Connection, ConnectionKind, Transport, make_room};
 use async_nats::{Client, Message};
 use data_encoding::BASE64;
 use futures::StreamExt;
+use language::diagnostic::{Diagnostic, Kind, Result};
 use snow::HandshakeState;
 use std::collections::HashMap;
 use std::path::PathBuf;

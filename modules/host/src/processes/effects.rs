@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
 #[doc(hidden)]
-pub use CommandEffects as Left;
+pub use crate::compat::processes_effects::*;
 
 /// What a command may create.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

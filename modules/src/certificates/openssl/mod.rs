@@ -12,9 +12,8 @@ pub mod pkcs12;
 pub mod publickey;
 pub mod signature;
 
-// Keeps the import path of release 0.1.0 working.
 #[doc(hidden)]
-pub use signature::info as signature_info;
+pub use crate::compat::certificates_openssl::*;
 
 use host::files::{Desired, Entry, Mode};
 use host::overlay::makers::HostObject;

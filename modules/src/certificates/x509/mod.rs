@@ -15,10 +15,6 @@ use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::path::Path;
 
-/// The name of [`Description`] in release 0.1.0.
-#[doc(hidden)]
-pub type Said = Description;
-
 /// The fields of a parsed object, under the names of the module's return values.
 pub type Description = Vec<(&'static str, Value)>;
 
@@ -91,6 +87,5 @@ fn signature_algorithm(algorithm: &Element<'_>) -> String {
 #[cfg(test)]
 mod tests;
 
-// Keeps the import path of release 0.1.0 working.
 #[doc(hidden)]
-pub use asn1::serials;
+pub use crate::compat::certificates_x509::*;

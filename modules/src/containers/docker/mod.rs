@@ -12,9 +12,8 @@ pub mod prune;
 pub mod swarm;
 pub mod volume;
 
-// Keeps the import paths of release 0.1.0 working.
 #[doc(hidden)]
-pub use image::{build, pull, remove, tag};
+pub use crate::compat::containers_docker::*;
 
 use host::Host;
 use host::clients::docker::Engine;

@@ -7,11 +7,11 @@ mod pack;
 mod remove;
 
 // Keeps the import path from release 0.1.0, which external programs may use.
+#[doc(hidden)]
+pub use crate::compat::files_archives_archive::*;
 use host::files::content::large_content::{Gathering, LargeContent};
 use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError};
-#[doc(hidden)]
-pub use protocol::wildcard::matches;
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::io::{Cursor, Read};

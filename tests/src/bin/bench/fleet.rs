@@ -4,9 +4,9 @@
 pub(super) mod logins;
 
 use ::tests::Failure;
-use modules::change::{Action, Change};
-use modules::value::{Map, Value};
-use modules::wire::{self, FromAgent, Request, Response, ToAgent};
+use protocol::change::{Action, Change};
+use protocol::messages::{self, FromAgent, Request, Response, ToAgent};
+use protocol::value::{Map, Value};
 use std::io;
 use std::path::Path;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
@@ -48,21 +48,21 @@ fn serve<S: Future<Output = io::Result<()>> + Send + 'static>(
 async fn host(input: impl AsyncRead + Unpin, mut output: impl AsyncWrite + Unpin) -> io::Result<()> {
     let mut input = BufReader::new(input);
     let hello = FromAgent::Hello {
-        version: wire::VERSION.into(),
+        version: messages::VERSION.into(),
         user: "root".into(),
         owed: Vec::new(),
         tree: "elsewhere".into(),
         claimed: None,
         notices: Vec::new(),
     };
-    output.write_all(&wire::encode(&hello)?).await?;
+    output.write_all(&messages::encode(&hello)?).await?;
     let mut bytes = Vec::new();
     loop {
         let length = input.read_u32_le().await?;
         bytes.resize(length as usize, 0);
         input.read_exact(&mut bytes).await?;
-        match wire::decode(&bytes)? {
-            ToAgent::Run(request) => output.write_all(&wire::encode(&FromAgent::Done(simulate_response(&request)))?).await?,
+        match messages::decode(&bytes)? {
+            ToAgent::Run(request) => output.write_all(&messages::encode(&FromAgent::Done(simulate_response(&request)))?).await?,
             ToAgent::Beat | ToAgent::Hold => {}
             _ => return Ok(()),
         }

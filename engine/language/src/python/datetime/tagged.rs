@@ -4,7 +4,7 @@
 //! recorded here. Clones share the allocation and keep the type. Code that does not check sees what Python's `str` returns.
 
 use super::Temporal;
-use modules::value::Value;
+use protocol::value::Value;
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
 

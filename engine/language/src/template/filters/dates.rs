@@ -8,7 +8,7 @@ use crate::template::values::errors::refuse;
 use jiff::civil::DateTime;
 use minijinja::value::{Rest, ValueOrKwargs};
 use minijinja::{Error, Value as JinjaValue};
-use modules::value::Value;
+use protocol::value::Value;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("strftime", strftime)];
 

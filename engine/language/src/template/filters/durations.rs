@@ -3,7 +3,7 @@
 use crate::template::values::call_arguments::{self, Call, DataFilter};
 use crate::template::values::errors::refuse;
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("to_milliseconds", |v, c| convert_duration(v, c, "milliseconds")),

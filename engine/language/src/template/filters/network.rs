@@ -9,7 +9,7 @@ use crate::template::values::call_arguments::{Call, DataFilter, int};
 use crate::template::values::errors::refuse;
 use address::Address;
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("ipaddr", |v, c| query_addresses(v, c, c.int(1, "version")?.filter(|version| *version != 0).map(|version| version == 6))),

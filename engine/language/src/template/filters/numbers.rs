@@ -8,10 +8,10 @@ use crate::template::values::errors::refuse;
 use crate::template::values::frame::Frame;
 use crate::template::values::{integers, sequences, taint};
 use minijinja::Error;
-use modules::value::Value;
 use num_bigint::BigInt;
 use num_integer::Integer;
 use num_traits::Signed;
+use protocol::value::Value;
 
 /// Rounding a float to more decimals than this, or to a larger power of ten, has the same result.
 const MAX_FLOAT_DECIMALS: u32 = 1100;

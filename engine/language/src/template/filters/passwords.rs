@@ -11,8 +11,8 @@ use crate::template::values::limits;
 use base64::Engine;
 use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig};
 use minijinja::Error;
-use modules::value::Value;
 use protocol::byte_text;
+use protocol::value::Value;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("password_hash", |v, c| {
     let scheme = Scheme::named(&c.text(0, "hashtype")?.unwrap_or_else(|| "sha512".into()))?;

@@ -7,7 +7,7 @@ use crate::template::scope::{Binding, Scope, Scopes};
 use crate::template::{Condition, Templates, golden_tests};
 use crate::yaml::Node;
 use indexmap::IndexMap;
-use modules::value::Value;
+use protocol::value::Value;
 use std::cell::Cell;
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -2,8 +2,8 @@
 
 use super::{Names, written};
 use crate::template::{Binding, Scope, Templates};
-use modules::value::Value;
 use protocol::byte_text;
+use protocol::value::Value;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::Arc;

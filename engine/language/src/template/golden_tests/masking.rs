@@ -3,7 +3,7 @@
 use super::{data, value, written};
 use crate::template::Templates;
 use crate::vault::Redaction;
-use modules::value::Value;
+use protocol::value::Value;
 
 #[test]
 fn a_registered_secret_is_secret_wherever_it_occurs_later() {

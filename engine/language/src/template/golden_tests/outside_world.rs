@@ -4,7 +4,7 @@ use super::{data, prints, scope, value};
 use crate::source::Source;
 use crate::template::Templates;
 use crate::template::scope::{Binding, Scope};
-use modules::value::Value;
+use protocol::value::Value;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

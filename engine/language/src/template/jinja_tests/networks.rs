@@ -5,7 +5,7 @@ use super::{Test, text};
 use crate::template::filters::network::address::{Address, SHARED_ADDRESS_SPACE};
 use crate::template::values::call_arguments::Call;
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 
 pub(crate) const TESTS: &[(&str, Test)] = &[
     ("in_network", |c| test_against_network(c, |a, network| network.holds(a))),

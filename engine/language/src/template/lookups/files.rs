@@ -12,8 +12,8 @@ use crate::template::values::convert::{data, text_of};
 use crate::template::values::errors::{from_diagnostic, refuse};
 use crate::template::values::{lazy_value, taint};
 use minijinja::Error;
-use modules::value::Value;
 use protocol::byte_text;
+use protocol::value::Value;
 use std::path::{Path, PathBuf};
 
 pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[

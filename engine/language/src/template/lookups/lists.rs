@@ -5,7 +5,7 @@ use crate::diagnostic::{Diagnostic, Kind};
 use crate::template::filters::containers::subelements::subelements;
 use crate::template::values::errors::{from_diagnostic, refuse};
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 
 pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
     ("items", |r| Ok(flatten_once(&r.terms))),

@@ -6,7 +6,7 @@ use crate::template::filters::passwords::{Scheme, generated, hashed};
 use crate::template::values::errors::refuse;
 use crate::template::values::taint;
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};

@@ -14,11 +14,10 @@ use crate::diagnostic::{Diagnostic, Kind};
 use crate::template::rendering::plugins;
 use crate::template::values::convert::argument;
 use crate::template::values::errors::{from_diagnostic, refuse};
-use crate::template::values::frame;
 use crate::template::values::lazy_value::LazyValue;
-use crate::template::values::taint;
+use crate::template::values::{frame, taint};
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 use services::{Environment, Failure};
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
@@ -168,7 +167,7 @@ impl<'a> Settings<'a> {
 
     fn flag(&self, name: &str, usual: bool) -> Result<bool, Error> {
         let Some(value) = self.value(&[name], &[], &[])? else { return Ok(usual) };
-        modules::args::FromValue::from_value(&value)
+        modules::shared_arguments::FromValue::from_value(&value)
             .map_err(|_| refuse(format!("the option `{name}` is yes or no, not {}", value.redacted())))
     }
 }

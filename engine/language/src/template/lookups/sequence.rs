@@ -4,7 +4,7 @@ use super::{Lookup, Request};
 use crate::template::filters::text::printf;
 use crate::template::values::errors::refuse;
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 
 pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[("sequence", sequence)];
 

@@ -7,7 +7,7 @@ use crate::template::filters::text::charset::decoded;
 use crate::template::filters::text::patterns;
 use crate::template::values::errors::refuse;
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 
 pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[("ini", ini), ("csvfile", csvfile)];
 

@@ -3,10 +3,10 @@
 use super::{Lookup, Request};
 use crate::template::values::convert::argument;
 use crate::template::values::errors::refuse;
+use host::clients::http;
 use minijinja::Error;
-use modules::host::web;
-use modules::value::Value;
 use protocol::byte_text;
+use protocol::value::Value;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -29,7 +29,7 @@ fn url(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 /// Fetches a URL, including `file://`, with the lookup's options and returns the body. Fails on an
 /// HTTP status of 300 or above.
 fn fetch(request: &Request<'_>, address: &str) -> Result<Vec<u8>, Error> {
-    let failed = |why: String| refuse(format!("Failed lookup url for {}: {why}", web::without_password(address)));
+    let failed = |why: String| refuse(format!("Failed lookup url for {}: {why}", http::without_password(address)));
     if let Some(path) = address.strip_prefix("file://") {
         return std::fs::read(path).map_err(|e| failed(format!("<urlopen error {e}>")));
     }
@@ -37,28 +37,28 @@ fn fetch(request: &Request<'_>, address: &str) -> Result<Vec<u8>, Error> {
     let seconds = text("timeout")?.and_then(|t| t.parse().ok()).filter(|t: &f64| *t > 0.0).unwrap_or(10.0);
     let headers = setting(request, "headers")?.unwrap_or_default();
     let login = text("username")?.map(|user| Ok::<_, Error>((user, text("password")?.unwrap_or_default()))).transpose()?;
-    let asked = web::Request {
+    let asked = http::Request {
         headers: headers.as_map().into_iter().flatten().map(|(k, v)| (k.to_string(), v.to_string())).collect(),
         timeout: Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX),
         validate_certs: flag(request, "validate_certs", true)?,
         use_proxy: flag(request, "use_proxy", true)?,
         redirects: match text("follow_redirects")?.as_deref() {
-            Some("no" | "none" | "False") => web::Redirects::None,
-            _ => web::Redirects::All,
+            Some("no" | "none" | "False") => http::Redirects::None,
+            _ => http::Redirects::All,
         },
         login,
         ca_path: text("ca_path")?.map(PathBuf::from),
         use_netrc: flag(request, "use_netrc", true)?,
         agent: text("http_agent")?.unwrap_or_else(|| "ansible-httpget".into()),
-        ..web::Request::get(address)
+        ..http::Request::get(address)
     };
-    let answer = web::ask(&asked).map_err(|trouble| match trouble {
-        web::Trouble::Request(why) => failed(format!("<urlopen error {why}>")),
-        broken @ web::Trouble::Broken { .. } => failed(broken.to_string()),
+    let answer = http::ask(&asked).map_err(|trouble| match trouble {
+        http::Trouble::Request(why) => failed(format!("<urlopen error {why}>")),
+        broken @ http::Trouble::Broken { .. } => failed(broken.to_string()),
     })?;
     match answer.status {
         Some(status) if status >= 300 => {
-            let address = web::without_password(address);
+            let address = http::without_password(address);
             Err(refuse(format!("Received HTTP error for {address}: HTTP Error {status}: {}", answer.reason)))
         }
         _ => Ok(answer.body.into_vec()),
@@ -77,7 +77,7 @@ fn setting(request: &Request<'_>, name: &str) -> Result<Option<Value>, Error> {
 
 /// Returns a boolean option, from the call or the variable `ansible_lookup_url_NAME`, or `other` if it is not set.
 fn flag(request: &Request<'_>, name: &str, other: bool) -> Result<bool, Error> {
-    use modules::args::FromValue;
+    use modules::shared_arguments::FromValue;
     setting(request, name)?.map_or(Ok(other), |v| {
         bool::from_value(&v).map_err(|_| refuse(format!("the option `{name}` of the url lookup is yes or no, not {v}")))
     })

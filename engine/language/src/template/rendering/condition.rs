@@ -1,8 +1,7 @@
 //! Bare expressions: `when`, `that`, `until`, `changed_when`, `failed_when`.
 
 use super::evaluate::{as_data, evaluate, evaluate_expression};
-use super::partial_condition;
-use super::variables;
+use super::{partial_condition, variables};
 use crate::diagnostic::{Diagnostic, Kind, Result};
 use crate::source::Place;
 use crate::template::scope::cache::Known;
@@ -12,7 +11,7 @@ use crate::template::syntax::{is_template, rewrite};
 use crate::template::values::frame::Frame;
 use crate::template::values::node_values;
 use crate::yaml::{Data, Node};
-use modules::value::Value;
+use protocol::value::Value;
 use std::sync::{Arc, LazyLock};
 
 /// Evaluates a condition to true, false or unknown until apply. A null condition is true.

@@ -14,7 +14,7 @@ use crate::template::values::node_values::{decrypted, plain, with_secrecy};
 use crate::template::values::taint;
 use crate::yaml::{Data, Node};
 use minijinja::{Error, Value as JinjaValue};
-use modules::value::Value;
+use protocol::value::Value;
 use std::sync::Arc;
 
 /// Renders a template nested in a string of another template, such as a lookup argument.
@@ -109,7 +109,7 @@ pub(crate) fn node_value(node: &Node, frame: &Arc<Frame>) -> Result<Value> {
             Ok(Value::list(out))
         }
         Data::Map(pairs) => {
-            let mut out = modules::value::Map::with_capacity_and_hasher(pairs.len(), Default::default());
+            let mut out = protocol::value::Map::with_capacity_and_hasher(pairs.len(), Default::default());
             for (key, item) in pairs {
                 let value = node_value(item, frame)?;
                 if !is_omitted(&value) {

@@ -15,7 +15,7 @@ use crate::template::values::undefined::Gap;
 use crate::vault::REDACTED;
 use crate::yaml::Node;
 use minijinja::{Environment, Error, Value as JinjaValue};
-use modules::value::GAP;
+use protocol::value::GAP;
 use std::cell::RefCell;
 use std::sync::Arc;
 

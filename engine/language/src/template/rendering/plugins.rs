@@ -15,7 +15,7 @@ use crate::template::values::frame::{self, Frame};
 use crate::template::values::taint;
 use indexmap::IndexMap;
 use minijinja::{Error, ErrorKind as JinjaErrorKind, Value as JinjaValue};
-use modules::value::Value;
+use protocol::value::Value;
 use std::borrow::Cow;
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! `omit`, the value that removes an argument or entry.
 
 use minijinja::Value as JinjaValue;
-use modules::value::Value;
+use protocol::value::Value;
 use std::sync::Arc;
 
 /// The sentinel string for `omit`. It cannot occur in YAML.

@@ -6,7 +6,7 @@ use super::undefined::{ChainableUndefined, MissingElse};
 use super::unicode;
 use minijinja::value::{Kwargs, Rest, ValueOrKwargs, from_args};
 use minijinja::{Error, ErrorKind, State, Value as JinjaValue};
-use modules::value::Value;
+use protocol::value::Value;
 
 /// The arguments of a filter, test or function call. A filter's input is not one of the positional
 /// arguments.

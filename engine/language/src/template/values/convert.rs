@@ -10,8 +10,8 @@ use crate::template::datetime;
 use crate::template::scope::omit::is_omitted;
 use minijinja::value::ValueKind;
 use minijinja::{Error, ErrorKind, Value as JinjaValue};
-use modules::value::{Map, Value, python_float, python_quoted};
 use protocol::byte_text;
+use protocol::value::{Map, Value, python_float, python_quoted};
 use std::cell::Cell;
 use std::sync::Arc;
 

@@ -157,7 +157,7 @@ impl Frame {
     }
 
     /// Returns a frame over the same scope with extra variables, which shadow the scope's own.
-    pub(crate) fn with(self: &Arc<Self>, names: IndexMap<String, modules::value::Value>) -> Arc<Frame> {
+    pub(crate) fn with(self: &Arc<Self>, names: IndexMap<String, protocol::value::Value>) -> Arc<Frame> {
         Frame::new(Arc::new(OverlayScope { below: self.scope.clone(), names }), self.engine.clone())
     }
 
@@ -320,7 +320,7 @@ pub(crate) fn python_type(value: &JinjaValue) -> Option<&'static str> {
 /// Extra variables layered over a scope, such as the template lookup's `template_vars`.
 struct OverlayScope {
     below: Arc<dyn Scope>,
-    names: IndexMap<String, modules::value::Value>,
+    names: IndexMap<String, protocol::value::Value>,
 }
 
 impl Scope for OverlayScope {

@@ -9,7 +9,7 @@ use crate::template::{datetime, syntax};
 use crate::yaml::{Data, Node};
 use indexmap::IndexMap;
 use minijinja::{Error, Value as JinjaValue};
-use modules::value::Value;
+use protocol::value::Value;
 use std::sync::Arc;
 
 /// One entry of a container or scope.

@@ -6,7 +6,7 @@ use crate::python::datetime::Temporal;
 use crate::template::datetime;
 use crate::template::syntax::is_template;
 use crate::yaml::{Data, Node};
-use modules::value::Value;
+use protocol::value::Value;
 use std::sync::Arc;
 
 /// Converts a node to data without rendering it.

@@ -6,7 +6,7 @@ use super::taint;
 use crate::vault::REDACTED;
 use minijinja::value::{Enumerator, Object, ObjectRepr};
 use minijinja::{Error, ErrorKind, State, Value as JinjaValue};
-use modules::value::GAP;
+use protocol::value::GAP;
 use std::fmt;
 use std::sync::Arc;
 

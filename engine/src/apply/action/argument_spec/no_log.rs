@@ -4,7 +4,7 @@ use super::{aliases, flag, types};
 use crate::apply::context::TaskContext;
 use crate::apply::run::redaction::Redactor;
 use crate::vars::{HostScope, write};
-use modules::value::{Map, Value};
+use protocol::value::{Map, Value};
 
 /// Makes the variables of `no_log` options secret for the host. One secret suboption makes the whole variable secret.
 pub(super) fn mark_variables(scope: &HostScope, options: &Map) {

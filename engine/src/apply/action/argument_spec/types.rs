@@ -1,7 +1,7 @@
 //! Type conversion for argument specs, following the rules of Ansible's modules.
 
-use modules::args::FromValue;
-use modules::value::{Map, Value};
+use modules::shared_arguments::FromValue;
+use protocol::value::{Map, Value};
 
 /// Returns a value's type name as it appears in Ansible's messages.
 pub(crate) fn class_of(value: &Value) -> String {
@@ -65,7 +65,7 @@ fn int(value: &Value) -> Result<Value, String> {
         _ => None,
     };
     let quoted = match value.reveal() {
-        Value::Str(text) => modules::value::python_quoted(text),
+        Value::Str(text) => protocol::value::python_quoted(text),
         other => other.to_string(),
     };
     let shown = if matches!(value.reveal(), Value::Null) { "None".to_owned() } else { quoted };

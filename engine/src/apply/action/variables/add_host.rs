@@ -3,11 +3,11 @@
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::InventoryAddition;
-use crate::error::{Diagnostic, Result};
 use crate::event::Changed;
 use crate::inventory::Var;
-use modules::args::FromValue;
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Result};
+use modules::shared_arguments::FromValue;
+use protocol::value::{Map, Value};
 
 /// `add_host`: adds a host with its groups and variables.
 pub(crate) fn add_host(ctx: &TaskContext<'_>, mut args: Map) -> Result<ActionResult> {

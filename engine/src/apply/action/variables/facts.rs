@@ -6,11 +6,11 @@ use crate::apply::module::request::send;
 use crate::apply::module::target::{facts_owner, target};
 use crate::apply::outcome::action_result::{ActionResult, FactOwner, performed};
 use crate::apply::run::batch::instance::vars_files;
-use crate::error::{Diagnostic, Result};
 use crate::vars::HostScope;
-use crate::yaml::{Data, Node};
-use modules::args::FromValue;
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Result};
+use language::yaml::{Data, Node};
+use modules::shared_arguments::FromValue;
+use protocol::value::{Map, Value};
 
 /// `set_fact`: sets a host variable for every argument except `cacheable`.
 pub(crate) fn set_fact(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<ActionResult> {

@@ -4,18 +4,18 @@
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::CENSORED;
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
-use crate::error::{Diagnostic, Kind, Result};
 use crate::inventory::merge;
 use crate::playbook::Vars;
-use crate::source::planned;
-use crate::source::planned::Found;
-use crate::template::{Binding, Scope};
 use crate::vars::{HostScope, UncertainNames};
-use crate::yaml::{Data, Node};
-use modules::args::FromValue;
-use modules::fast::IndexMap;
-use modules::host::formats::python_regex::{Flags, Pattern};
-use modules::value::{Map, Value};
+use host::formats::python_regex::{Flags, Pattern};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::files::planned;
+use language::files::planned::Found;
+use language::template::{Binding, Scope};
+use language::yaml::{Data, Node};
+use modules::shared_arguments::FromValue;
+use protocol::hash_map::IndexMap;
+use protocol::value::{Map, Value};
 use std::path::{Path, PathBuf};
 
 /// Arguments that are only valid with a file.
@@ -178,7 +178,7 @@ fn missing_file_result(ctx: &TaskContext<'_>, scope: &HostScope, file: &str) -> 
     let named = action.args.iter().find(|(name, _)| name == "file").map(|(_, node)| node).or(action.free_form.as_ref());
     let folders = scope.search_path("vars");
     let error = Diagnostic::input(format!("variables file `{file}` does not exist")).at(named.map_or(&action.place, Node::place));
-    let error = error.note(format!("looked in {}", crate::source::listed(&folders)));
+    let error = error.note(format!("looked in {}", language::files::listed(&folders)));
     let searched: String = folders.iter().map(|dir| format!("\n\t{}", dir.join(file).display())).collect();
     let message = match file {
         "" => format!("Could not find file {NOT_FOUND_SUFFIX}"),
@@ -198,7 +198,7 @@ fn files_in_dir(ctx: &TaskContext<'_>, scope: &HostScope, dir: &str, args: &Map)
         }
         let error = Diagnostic::input(format!("the folder of variables `{dir}` does not exist")).at(&ctx.task.action.place);
         let path = folders.last().map_or_else(|| PathBuf::from(dir), |base| base.join(dir));
-        let error = error.note(format!("looked in {}", crate::source::listed(&folders)));
+        let error = error.note(format!("looked in {}", language::files::listed(&folders)));
         return Ok(Err(Box::new(failed(&format!("{} directory does not exist", path.display()), error))));
     };
     let is_list = |name: &str| args.get(name).is_none_or(|value| matches!(value.reveal(), Value::Null | Value::List(_) | Value::Str(_)));

@@ -2,9 +2,9 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
-use crate::error::{Diagnostic, Result};
-use modules::args::FromValue;
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Result};
+use modules::shared_arguments::FromValue;
+use protocol::value::{Map, Value};
 
 /// Updates the run's statistics, or the host's if `per_host` is set.
 pub(crate) fn set_stats(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResult> {

@@ -1,6 +1,6 @@
 //! Facts that change between plan and apply even if nobody modifies the host.
 
-use modules::value::{Map, Value};
+use protocol::value::{Map, Value};
 
 /// Paths of volatile facts. `*` matches every element of a list.
 const VOLATILE: [&str; 15] = [

@@ -7,10 +7,10 @@ use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
 use crate::graph::Step;
 use crate::vars::lock;
+use host::ledger::Orphan;
 use indexmap::{IndexMap, IndexSet};
-use modules::fast::HashMap;
-use modules::host::ledger::Orphan;
-use modules::wire::PendingHandler;
+use protocol::hash_map::HashMap;
+use protocol::messages::PendingHandler;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 

@@ -5,9 +5,9 @@ use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::records::queries::Login;
 use crate::apply::run::redaction::Redactor;
-use crate::error::{Kind, Result};
+use host::ledger::{Inspection, Orphan, Query, RunReport};
 use indexmap::IndexSet;
-use modules::host::ledger::{Inspection, Orphan, Query, RunReport};
+use language::diagnostic::{Kind, Result};
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 

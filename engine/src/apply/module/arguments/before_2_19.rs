@@ -3,18 +3,18 @@
 //! explains what changed.
 
 use crate::apply::context::TaskContext;
-use crate::error::Diagnostic;
 use crate::inventory::python_literal;
 use crate::playbook::composed_templates::{
     DIFF_ON_REQUEST, DIFF_ON_REQUEST_HINT, EMPTY_IS_NULL, EMPTY_IS_NULL_HINT, STRING_STAYS, STRING_STAYS_HINT, diff_readers, is_composed,
     lone_variable,
 };
-use crate::source::Place;
-use crate::template::{Binding, Scope};
 use crate::vars::HostScope;
-use crate::yaml::Node;
-use modules::args::FromValue;
-use modules::value::{Map, Value};
+use language::diagnostic::Diagnostic;
+use language::source::Place;
+use language::template::{Binding, Scope};
+use language::yaml::Node;
+use modules::shared_arguments::FromValue;
+use protocol::value::{Map, Value};
 
 /// Variables may refer to each other in a cycle.
 const MAX_INDIRECTIONS: usize = 16;

@@ -4,16 +4,15 @@
 use super::{at_argument, folder};
 use crate::apply::context::TaskContext;
 use crate::apply::module::{COVERED, GAPS};
-use crate::apply::run::redaction::Redactor;
-use crate::apply::run::redaction::with_content_marked;
-use crate::error::{Diagnostic, Kind, Result};
-use crate::source::planned::Found;
-use crate::source::{planned, unreadable};
-use crate::template::Scope;
+use crate::apply::run::redaction::{Redactor, with_content_marked};
 use crate::vars::HostScope;
-use crate::vault::REDACTED;
-use modules::args::{ArgumentError, FromValue};
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::files::planned::Found;
+use language::files::{planned, unreadable};
+use language::template::Scope;
+use language::vault::REDACTED;
+use modules::shared_arguments::{ArgumentError, FromValue};
+use protocol::value::{Map, Value};
 use std::io::Read;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
@@ -141,8 +140,8 @@ fn find(ctx: &TaskContext<'_>, scope: &HostScope, kind: &str, name: &str) -> Res
         let place = ctx.task.action.args.iter().find(|(k, _)| k == "src").map_or(&ctx.task.action.place, |(_, n)| n.place());
         let what = if kind == "templates" { "template" } else { "file" };
         let error = Diagnostic::input(format!("{what} `{name}` does not exist")).at(place);
-        let near = folders.iter().find_map(|dir| crate::source::near(&dir.join(&wanted)));
-        let mut error = error.note(format!("looked in {}", crate::source::listed(&folders)));
+        let near = folders.iter().find_map(|dir| language::files::near(&dir.join(&wanted)));
+        let mut error = error.note(format!("looked in {}", language::files::listed(&folders)));
         error.hints.extend(near.map(|near| format!("did you mean `{near}`?")));
         let remote = "If you are using a module and expect the file to exist on the remote, see the remote_src option";
         error.said = Some(format!("Could not find or access '{name}' on the Ansible Controller.\n{remote}"));
@@ -239,7 +238,7 @@ impl Uploads<'_> {
         if !self.decrypt || !starts_encrypted(path) {
             return Ok((contents.keep_file(path)?, size));
         }
-        let bytes = crate::source::inputs::read(path).map_err(|e| unreadable(path, &e))?;
+        let bytes = language::files::inputs::read(path).map_err(|e| unreadable(path, &e))?;
         let plain = self.ctx.run.templates.vault().content(path, &bytes)?;
         self.encrypted |= plain.is_some();
         let content = plain.map_or(bytes, |plain| plain.to_vec());
@@ -252,7 +251,7 @@ impl Uploads<'_> {
 fn starts_encrypted(path: &Path) -> bool {
     let mut start = Vec::new();
     let read = std::fs::File::open(path).and_then(|file| file.take(32).read_to_end(&mut start));
-    read.is_ok() && crate::vault::is_encrypted(&start)
+    read.is_ok() && language::vault::is_encrypted(&start)
 }
 
 /// Renders the `src` of `template` on the controller. Returns the `copy` call that uploads the
@@ -287,7 +286,7 @@ fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
     let contents = ctx.run.remotes.contents();
     let blob = match rendered.reveal() {
         Value::Str(text) if encoding.is_empty() => contents.keep_text(text),
-        other => contents.keep(crate::template::encoded(&other.to_string(), &encoding).map_err(|e| e.at(&ctx.task.action.place))?),
+        other => contents.keep(language::template::encoded(&other.to_string(), &encoding).map_err(|e| e.at(&ctx.task.action.place))?),
     };
     args.insert("_blob".into(), blob.into());
     args.insert("_source_name".into(), path.file_name().unwrap_or_default().to_string_lossy().into_owned().into());
@@ -307,8 +306,8 @@ fn render(ctx: &TaskContext<'_>, scope: &HostScope, source: &str, path: &Path, a
     for (name, value) in [("template_path", shown.clone()), ("template_fullpath", shown), ("template_destpath", text_of(args, "dest"))] {
         locals.insert(name.into(), value.into());
     }
-    if crate::template::Scope::lookup(&**scope, "ansible_managed").is_none() {
-        locals.insert("ansible_managed".into(), crate::template::managed(source, path).into());
+    if language::template::Scope::lookup(&**scope, "ansible_managed").is_none() {
+        locals.insert("ansible_managed".into(), language::template::managed(source, path).into());
     }
     let about = FileMetadata::of(path)?;
     locals.insert("template_uid".into(), about.uid.into());
@@ -414,7 +413,7 @@ fn script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()
     let words = crate::transport::split_args(&line).map_err(|e| e.at(&ctx.task.action.place))?;
     let Some(file) = words.first() else {
         let error = Diagnostic::input("`script` needs a file").at(&ctx.task.action.place);
-        return Err(Box::new(error.said(modules::script::NO_SCRIPT)));
+        return Err(Box::new(error.said(modules::commands::script::NO_SCRIPT)));
     };
     let path = find(ctx, scope, "files", file)?;
     let decrypt = args.get("decrypt").is_none_or(|v| bool::from_value(v).unwrap_or(true));

@@ -2,14 +2,15 @@
 //! they delegate to.
 
 use crate::apply::context::TaskContext;
-use crate::error::Result;
 use crate::playbook::library::plain_name;
 use crate::playbook::library::routes::is_same;
-use crate::playbook::{in_group_among, known_module, short_name};
-use crate::template::{Binding, Scope};
+use crate::playbook::{known_module, short_name};
 use crate::vars::HostScope;
 use indexmap::IndexMap;
-use modules::value::{Map, Value};
+use language::collections::runtime::in_group;
+use language::diagnostic::Result;
+use language::template::{Binding, Scope};
+use protocol::value::{Map, Value};
 use std::path::Path;
 
 /// The shell for tasks, unless a variable or the configuration overrides it.
@@ -86,7 +87,7 @@ pub(crate) fn defaults(ctx: &TaskContext<'_>, scope: &HostScope, called: &str) -
     for (key, value) in dictionaries.flat_map(|dictionary| dictionary.as_map().unwrap_or_default()) {
         let Some(name) = key.as_str() else { continue };
         let defaults = match name.strip_prefix("group/") {
-            Some(group) if in_group_among(plain_name(called), group, &ctx.task.path, &collections) => {
+            Some(group) if in_group(plain_name(called), group, &ctx.task.path, &collections) => {
                 of_groups.entry(group.strip_prefix("ansible.builtin.").unwrap_or(group)).or_default()
             }
             None if defaults_apply_to(name, called, &ctx.task.path) => &mut own,

@@ -1,10 +1,10 @@
 //! Lists a controller directory for upload to hosts.
 
 use super::content::Uploads;
-use crate::error::{Diagnostic, Result};
-use crate::source::unreadable;
-use modules::protocol::listing::{Listed, ListedKind, Listing, ListingBuilder};
-use modules::value::Value;
+use language::diagnostic::{Diagnostic, Result};
+use language::files::unreadable;
+use protocol::listing::{Listed, ListedKind, Listing, ListingBuilder};
+use protocol::value::Value;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 

@@ -2,7 +2,7 @@
 
 use crate::apply::run::redaction::PASSWORDS;
 use modules::module::Module;
-use modules::value::{Map, Value};
+use protocol::value::{Map, Value};
 
 /// Arguments that hold the content of a whole file, which may be secret.
 const FILE_CONTENT_ARGUMENTS: [(&str, &str); 1] = [("copy", "content")];

@@ -1,7 +1,7 @@
 //! Distinguishes the packages that a task requests from those installed as dependencies.
 
-use modules::change::{Action, Change, Named};
-use modules::value::{Map, Value};
+use protocol::change::{Action, Change, Named};
+use protocol::value::{Map, Value};
 
 /// Arguments that hold package names.
 const ARGUMENTS: [&str; 4] = ["name", "pkg", "package", "deb"];

@@ -9,7 +9,7 @@ use super::TRY;
 use crate::apply::run::Run;
 use crate::apply::run::records::queries::Login;
 use crate::transport::{Become, Connection};
-use modules::host::ledger::{DeclaredAccounts, Query};
+use host::ledger::{DeclaredAccounts, Query};
 
 /// Each refused attempt counts towards limits such as fail2ban's five.
 const MAX_ACCOUNTS: usize = 3;
@@ -76,9 +76,9 @@ impl Run {
     }
 
     /// Uses the running agent, because the run may have taken away the sudo rights that a new session would need.
-    async fn list_accounts(&self, connection: &Connection, user: Option<&Become>) -> crate::error::Result<String> {
+    async fn list_accounts(&self, connection: &Connection, user: Option<&Become>) -> language::diagnostic::Result<String> {
         let args = [("_raw_params".into(), LIST_ACCOUNTS.into())].into_iter().collect();
-        let request = modules::wire::Request { id: self.request_id(), module: "shell".into(), args, live: true, ..Default::default() };
+        let request = protocol::messages::Request { id: self.request_id(), module: "shell".into(), args, live: true, ..Default::default() };
         let response = self.remotes.run(connection, user, request).await?;
         Ok(response.returns.get("stdout").map(|text| text.reveal().to_string()).unwrap_or_default())
     }

@@ -3,7 +3,7 @@
 use crate::graph::compile::Handler;
 use crate::graph::{Step, StepKind};
 use crate::playbook::short_name;
-use crate::yaml::Node;
+use language::yaml::Node;
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -3,10 +3,10 @@
 use super::Batch;
 use crate::apply::run::Run;
 use crate::apply::run::progress::HostExit;
-use crate::error::{Diagnostic, Result};
 use crate::graph::{Context, Step};
 use crate::vars::{HostScope, lock};
-use modules::wire::PendingHandler;
+use language::diagnostic::{Diagnostic, Result};
+use protocol::messages::PendingHandler;
 
 impl Batch {
     /// Returns true if a failed host still runs its handlers (`force_handlers`).

@@ -2,11 +2,11 @@
 
 use super::Batch;
 use crate::apply::run::Run;
-use crate::error::Result;
 use crate::graph::compile::{RoleCall, Unfolded};
 use crate::graph::{Context, Step};
-use crate::source::Place;
-use modules::value::Value;
+use language::diagnostic::Result;
+use language::source::Place;
+use protocol::value::Value;
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;

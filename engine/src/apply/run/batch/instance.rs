@@ -3,13 +3,13 @@
 use super::prompts::answers;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::{PlayUse, Run};
-use crate::error::{Diagnostic, Kind, Result};
 use crate::graph::check::has_template;
 use crate::playbook::Vars;
-use crate::source::planned;
-use crate::source::planned::Found;
 use crate::vars::{HostScope, PlayInstance, UncertainNames, write};
-use crate::yaml::Node;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::files::planned;
+use language::files::planned::Found;
+use language::yaml::Node;
 use std::path::Path;
 use std::sync::{Arc, Mutex, RwLock};
 

@@ -1,14 +1,14 @@
 //! `vars_prompt`: prompts the user for variable values.
 
 use crate::apply::run::{PlayUse, Run};
-use crate::error::{Diagnostic, Result};
 use crate::event::Notice;
 use crate::graph::Context;
 use crate::playbook::Vars;
 use crate::vars::{HostScope, lock};
-use crate::yaml::{Data, Node};
-use modules::args::FromValue;
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Result};
+use language::yaml::{Data, Node};
+use modules::shared_arguments::FromValue;
+use protocol::value::{Map, Value};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 

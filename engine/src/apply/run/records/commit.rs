@@ -1,8 +1,8 @@
 //! Finds the git commit that a run starts from, and whether the work tree is dirty.
 
-use crate::source::{inputs, project};
 use crate::vars::lock;
-use modules::host::ledger::Commit;
+use host::ledger::Commit;
+use language::files::{inputs, project};
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
@@ -27,7 +27,7 @@ impl CommitProbe {
     /// Starts inspecting the repository that contains a playbook, if there is one.
     pub(crate) fn start(playbook: &Path) -> CommitProbe {
         let playbook = playbook.canonicalize().unwrap_or_else(|_| playbook.to_owned());
-        let root = playbook.parent().and_then(crate::source::place::repository).map(Path::to_path_buf);
+        let root = playbook.parent().and_then(language::files::checkout::repository).map(Path::to_path_buf);
         let Some((id, root)) = root.as_deref().and_then(project::commit).zip(root) else { return CommitProbe::default() };
         CommitProbe { id: Some(id), status: Mutex::new(Some(std::thread::spawn(move || status(&root)))), commit: OnceLock::new() }
     }

@@ -3,13 +3,13 @@
 
 use crate::apply::run::Run;
 use crate::apply::run::connection_options::Target;
-use crate::error::{Diagnostic, Kind, Result};
 use crate::remote::ResumedRun;
 use crate::transport::{Become, Connection};
 use crate::vars::lock;
 use indexmap::IndexSet;
-use modules::fast::HashMap;
-use modules::wire::{Response, Status, Step};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::hash_map::HashMap;
+use protocol::messages::{Response, Status, Step};
 use std::sync::{Mutex, OnceLock};
 
 /// The journals of all hosts.

@@ -3,15 +3,15 @@
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::settings::ReviewedPlan;
 use crate::apply::run::{Run, tell};
-use crate::error::{Diagnostic, Kind};
 use crate::event::Counts;
 use crate::playbook::short_name;
 use crate::remote::{self, LockingRun};
+use host::ledger::Query;
 use indexmap::IndexSet;
-use modules::host::ledger::Query;
-use modules::ledger;
-use modules::ledger::HostRun;
-use modules::wire::{PlanUse, RunIdentity};
+use language::diagnostic::{Diagnostic, Kind};
+use protocol::ledger;
+use protocol::ledger::HostRun;
+use protocol::messages::{PlanUse, RunIdentity};
 use sha2::{Digest, Sha256};
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -95,7 +95,7 @@ impl Run {
     /// Fails if it is already marked.
     pub(crate) async fn use_up(&self, plan: &ReviewedPlan, hosts: &IndexSet<String>) -> Result<(), Vec<Diagnostic>> {
         let (name, claim) = (plan.name(), self.claim(String::new()));
-        let use_up = async |host: &String| -> crate::error::Result<Option<String>> {
+        let use_up = async |host: &String| -> language::diagnostic::Result<Option<String>> {
             let (connection, _) = self.way(host)?;
             let _slot = self.forks.acquire().await;
             self.remotes.use_plan(&connection, &name, &claim).await
@@ -176,7 +176,12 @@ impl Run {
 
     /// Renames a project in the hosts' ledgers, or removes it if `to` is `None`. Returns the number
     /// of its tasks on each host, summed over the login user and the `become` user.
-    pub async fn rename_project(&self, hosts: &[String], project: &str, to: Option<&str>) -> Vec<(String, crate::error::Result<usize>)> {
+    pub async fn rename_project(
+        &self,
+        hosts: &[String],
+        project: &str,
+        to: Option<&str>,
+    ) -> Vec<(String, language::diagnostic::Result<usize>)> {
         let one = async |host: &String| {
             let rename = async {
                 let (connection, user) = self.way(host)?;
@@ -220,7 +225,7 @@ impl Run {
         let Some(run) = self.ledger_run() else { return };
         futures::future::join_all(run.hosts.iter().map(|own| self.send_report(&own.host))).await;
         for trouble in self.remotes.write_down(&run, well).await {
-            self.warn(crate::error::Diagnostic::input(trouble));
+            self.warn(language::diagnostic::Diagnostic::input(trouble));
         }
         let Some(plan) = self.more.plan.as_ref().filter(|_| well) else { return };
         let (name, hosts) = (plan.name(), self.progress.counts());

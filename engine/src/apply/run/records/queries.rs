@@ -3,13 +3,13 @@
 
 use crate::apply::run::Run;
 use crate::apply::run::connection_options::Target;
-use crate::error::{Diagnostic, Kind, Result};
 use crate::remote::PendingResponse;
 use crate::transport::{Become, Connection};
 use crate::vars::lock;
-use modules::fast::HashMap;
-use modules::host::ledger::{Inspection, Query, RunReport};
-use modules::wire::Response;
+use host::ledger::{Inspection, Query, RunReport};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::hash_map::HashMap;
+use protocol::messages::Response;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
 use std::sync::Mutex;

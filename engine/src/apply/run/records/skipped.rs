@@ -4,8 +4,8 @@ use crate::apply::run::Run;
 use crate::event::TaskName;
 use crate::graph::Step;
 use crate::playbook::{Task, short_name};
-use crate::yaml::Node;
-use modules::host::ledger::{SkippedTask, SkippedTasks};
+use host::ledger::{SkippedTask, SkippedTasks};
+use language::yaml::Node;
 
 /// A path with fewer literal characters around its templates would match unrelated resources.
 const MIN_LITERAL_CHARS: usize = 3;

@@ -2,12 +2,12 @@
 //! controller takes the run over.
 
 use crate::apply::run::Run;
-use crate::error::{Diagnostic, Kind};
 use crate::remote;
-use crate::source::place::repository;
-use crate::source::project;
 use crate::transport::bus::RunRecord;
 use indexmap::IndexSet;
+use language::diagnostic::{Diagnostic, Kind};
+use language::files::checkout::repository;
+use language::files::project;
 use std::path::PathBuf;
 
 impl Run {

@@ -10,11 +10,11 @@ use crate::apply::task::loops::Items;
 use crate::apply::task::unknown;
 use crate::graph::Step;
 use crate::playbook::{search, short_name};
-use crate::template::Condition;
 use crate::vars::prediction::without_executing;
 use crate::vars::{HostScope, RoleInstance, UncertainNames, read, write};
-use crate::yaml::{Data, Node};
-use modules::value::{Map, Value};
+use language::template::Condition;
+use language::yaml::{Data, Node};
+use protocol::value::{Map, Value};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -77,7 +77,7 @@ fn arguments_per_candidate(ctx: &TaskContext<'_>, scope: &HostScope, args: Map) 
     let pattern = pattern(ctx, scope, written)?;
     let role = ctx.inherited.role.as_ref().map(|role| role.role.path.as_path());
     let folders = search::task_folders(role, &ctx.inherited.dirs, &ctx.batch.instance.dir);
-    let files = folders.iter().map(|folder| crate::template::glob(&folder.join(&pattern))).find(|files| !files.is_empty())?;
+    let files = folders.iter().map(|folder| language::template::glob(&folder.join(&pattern))).find(|files| !files.is_empty())?;
     let with = |file: PathBuf| {
         let mut args = args.clone();
         args.insert(name.into(), file.display().to_string().into());

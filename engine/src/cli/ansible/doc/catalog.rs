@@ -7,7 +7,7 @@ use crate::install::place::all_installed;
 use crate::install::requirements::Kind;
 use crate::playbook::known_module;
 use crate::playbook::library::{self, collections, installed};
-use crate::source::Source;
+use language::source::Source;
 use serde_json::{Map, Value as Json, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -68,7 +68,7 @@ pub(super) fn is_within(name: &str, place: &str) -> bool {
 
 /// Parses YAML documentation, or returns `None` if it is invalid.
 pub(super) fn yaml(path: &Path, text: &str) -> Option<Json> {
-    Some(crate::yaml::parse(&Source::new(path, text)).ok()?.nodes.first()?.raw().to_json())
+    Some(language::yaml::parse(&Source::new(path, text)).ok()?.nodes.first()?.raw().to_json())
 }
 
 impl Catalog {

@@ -4,10 +4,10 @@
 //! for the options,
 //! <https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_DescribeInstances.html> for the API.
 
-use crate::error::{Diagnostic, Result};
 use crate::inventory::options::Options;
 use crate::inventory::plugins::{Findings, Found, Plugin};
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Result};
+use protocol::value::{Map, Value};
 use services::aws::{Answer, Chain, Chosen, Client, Query, Shape, endpoint};
 use std::collections::{BTreeMap, HashSet};
 

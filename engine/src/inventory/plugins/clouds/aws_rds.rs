@@ -6,10 +6,10 @@
 //! API.
 
 use super::aws_ec2::{connection, connection_of, regions_of, tags_in};
-use crate::error::Result;
 use crate::inventory::options::Options;
 use crate::inventory::plugins::{Findings, Found, Plugin};
-use modules::value::{Map, Value};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
 use services::aws::{Chain, Chosen, Client, Query, Shape, endpoint};
 
 pub(in crate::inventory::plugins) const PLUGIN: Plugin =

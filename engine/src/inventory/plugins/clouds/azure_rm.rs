@@ -5,13 +5,13 @@
 //! for the options, <https://learn.microsoft.com/en-us/rest/api/compute/virtual-machines/list-all>
 //! and related pages for the API.
 
-use crate::error::Result;
 use crate::inventory::formats::constructed::safe;
 use crate::inventory::options::{Options, Pairs};
 use crate::inventory::plugins::{Findings, Found, Plugin, at};
-use crate::template::Scope;
-use crate::yaml::Node;
-use modules::value::{Map, Value};
+use language::diagnostic::Result;
+use language::template::Scope;
+use language::yaml::Node;
+use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use services::Api;
 use services::azure::{Account, Chosen, FIELDS};
@@ -149,7 +149,7 @@ fn machines(chosen: &Chosen, groups: &[String], sets: &[String], options: &Optio
 /// hex digits of the SHA-1 of its ID to make it unique.
 fn default_host_name(machine: &Value, plain: bool) -> String {
     let text = |name: &str| machine.get(name).map(ToString::to_string).unwrap_or_default();
-    let digest = modules::host::digest::hex("sha1", text("id").as_bytes()).unwrap_or_default();
+    let digest = host::formats::digest::hex("sha1", text("id").as_bytes()).unwrap_or_default();
     if plain { text("name") } else { format!("{}_{}", text("name"), &digest[..4]) }
 }
 

@@ -5,10 +5,10 @@
 //! for the options, <https://docs.digitalocean.com/reference/api/reference/droplets/#droplets_list>
 //! for the API.
 
-use crate::error::Result;
 use crate::inventory::options::Options;
 use crate::inventory::plugins::{Findings, Found, Plugin};
-use modules::value::Value;
+use language::diagnostic::Result;
+use protocol::value::Value;
 use serde_json::Value as Json;
 use services::{Api, page_of};
 use std::time::Duration;

@@ -5,10 +5,10 @@
 //! for the options,
 //! <https://cloud.google.com/compute/docs/reference/rest/v1/instances/aggregatedList> for the API.
 
-use crate::error::Result;
 use crate::inventory::options::Options;
 use crate::inventory::plugins::{Findings, Found, Plugin, at};
-use modules::value::{Map, Value};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use services::google::{self, Chosen};
 use services::{Api, encoded};

@@ -4,10 +4,10 @@
 //! <https://docs.ansible.com/ansible/latest/collections/hetzner/hcloud/hcloud_inventory.html> for
 //! the options, <https://docs.hetzner.cloud> for the API.
 
-use crate::error::Result;
 use crate::inventory::options::Options;
 use crate::inventory::plugins::{Findings, Found, Plugin, at};
-use modules::value::{Map, Value};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use services::Api;
 

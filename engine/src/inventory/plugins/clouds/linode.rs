@@ -5,10 +5,10 @@
 //! for the options, <https://techdocs.akamai.com/linode-api/reference/get-linode-instances> for the
 //! API.
 
-use crate::error::Result;
 use crate::inventory::options::Options;
 use crate::inventory::plugins::{Findings, Found, Plugin, at};
-use modules::value::{Map, Value};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use services::{Api, Failure};
 

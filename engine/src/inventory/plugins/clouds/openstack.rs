@@ -6,10 +6,10 @@
 //! API, <https://docs.openstack.org/openstacksdk/latest/user/resources/compute/v2/server.html> for
 //! the variable names.
 
-use crate::error::{Diagnostic, Result};
 use crate::inventory::options::Options;
 use crate::inventory::plugins::{Findings, Found, Plugin, at};
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Result};
+use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use services::openstack::Session;
 use services::{Failure, encoded, page_of};

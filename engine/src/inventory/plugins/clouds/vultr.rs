@@ -3,10 +3,10 @@
 //! Sources: <https://docs.ansible.com/ansible/latest/collections/vultr/cloud/vultr_inventory.html>
 //! for the options, <https://www.vultr.com/api/#operation/list-instances> for the API.
 
-use crate::error::Result;
 use crate::inventory::options::Options;
 use crate::inventory::plugins::{Findings, Found, Plugin};
-use modules::value::Value;
+use language::diagnostic::Result;
+use protocol::value::Value;
 use serde_json::Value as Json;
 use services::{Api, encoded};
 use std::time::Duration;

@@ -4,13 +4,13 @@
 //! <https://docs.ansible.com/ansible/latest/collections/community/docker/docker_containers_inventory.html>
 //! for the options, <https://docs.docker.com/reference/api/engine/> for the API.
 
-use crate::error::{Diagnostic, Result};
 use crate::inventory::options::Options;
 use crate::inventory::plugins::{Findings, Found, Plugin, asking_host};
-use crate::yaml::Node;
-use modules::host::clients::docker::Engine;
-use modules::protocol::outcome::ModuleError;
-use modules::value::{Map, Value};
+use host::clients::docker::Engine;
+use language::diagnostic::{Diagnostic, Result};
+use language::yaml::Node;
+use protocol::outcome::ModuleError;
+use protocol::value::{Map, Value};
 use services::Failure;
 use std::time::Duration;
 

@@ -4,11 +4,11 @@
 //! the options, <https://kubernetes.io/docs/reference/kubernetes-api/workload-resources/pod-v1/>
 //! for the fields.
 
-use crate::error::Result;
 use crate::inventory::options::Options;
 use crate::inventory::plugins::{Findings, Found, FoundGroup, Plugin, asking_host, at};
-use modules::protocol::outcome::ModuleError;
-use modules::value::{Map, Value};
+use language::diagnostic::Result;
+use protocol::outcome::ModuleError;
+use protocol::value::{Map, Value};
 use services::Failure;
 
 pub(in crate::inventory::plugins) const PLUGIN: Plugin =

@@ -4,11 +4,11 @@
 //! <https://docs.ansible.com/ansible/latest/collections/community/libvirt/libvirt_inventory.html>
 //! for the options, <https://www.libvirt.org/manpages/virsh.html> for `virsh`.
 
-use crate::error::Result;
 use crate::inventory::options::Options;
 use crate::inventory::plugins::{Findings, Found, Plugin};
-use modules::pattern::{Flags, Pattern};
-use modules::value::{Map, Value};
+use host::formats::python_regex::{Flags, Pattern};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
 use services::Failure;
 use std::collections::HashMap;
 use std::process::Command;

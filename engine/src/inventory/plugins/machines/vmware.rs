@@ -7,13 +7,13 @@
 
 mod objects;
 
-use crate::error::{Diagnostic, Result};
 use crate::inventory::formats::constructed::safe;
 use crate::inventory::options::Options;
 use crate::inventory::plugins::{Findings, Found, FoundGroup, Plugin, at};
-use crate::yaml::Node;
-use modules::value::{Map, Value};
+use language::diagnostic::{Diagnostic, Result};
+use language::yaml::Node;
 use objects::ask;
+use protocol::value::{Map, Value};
 use std::collections::HashSet;
 
 pub(in crate::inventory::plugins) const MACHINES: Plugin = Plugin {
@@ -281,10 +281,10 @@ fn variables(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Map>
 fn host_name(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Option<String>> {
     let own = options.conditions("hostnames");
     let usual: Vec<Node> = match own {
-        [] => wanted.names.iter().map(|name| Node::new(options.file.place().clone(), crate::yaml::Data::Str((*name).into()))).collect(),
+        [] => wanted.names.iter().map(|name| Node::new(options.file.place().clone(), language::yaml::Data::Str((*name).into()))).collect(),
         _ => Vec::new(),
     };
-    let scope: std::sync::Arc<dyn crate::template::Scope> =
+    let scope: std::sync::Arc<dyn language::template::Scope> =
         std::sync::Arc::new(crate::inventory::options::Pairs(std::sync::Arc::new(facts.clone())));
     let mut last = None;
     for expression in own.iter().chain(&usual) {

@@ -3,9 +3,9 @@
 use super::super::FoundGroup;
 use super::text;
 use super::variables::texts;
-use crate::error::Result;
 use crate::inventory::options::Options;
-use modules::value::{Map, Value};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
 
 /// The grouping options.
 pub(super) struct Grouping {

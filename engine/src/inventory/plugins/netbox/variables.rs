@@ -1,11 +1,11 @@
 //! The host variables of a device or virtual machine.
 
 use super::text;
-use crate::error::Result;
 use crate::inventory::options::Options;
 use crate::inventory::plugins::at;
-use modules::pattern::{Flags, Pattern};
-use modules::value::{Map, Value};
+use host::formats::python_regex::{Flags, Pattern};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
 
 /// Builds host variables from the options and the fetched related objects.
 pub(super) struct Telling<'a> {

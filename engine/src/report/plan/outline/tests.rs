@@ -38,7 +38,7 @@ fn of_an_archive_only_new_files_without_text_are_counted() {
     assert_eq!(told(&entries(&changes[..MANY], false)).len(), MANY);
     changes.push(change(Action::Delete, "file", "/gone", &[]));
     changes.push(change(Action::Create, "file", "/text", &[("content", Value::Null, "x".into())]));
-    let digest = modules::host::files::content::wanted::told_by_digest(b"x", false);
+    let digest = host::files::content::wanted::told_by_digest(b"x", false);
     changes.push(change(Action::Create, "file", "/program", &[("content", Value::Null, digest.clone())]));
     changes.push(change(Action::Update, "file", "/other", &[("content", "y".into(), digest)]));
     let told_of = told(&entries(&changes, false));

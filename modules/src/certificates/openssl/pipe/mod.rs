@@ -23,13 +23,13 @@ macro_rules! piped {
             own: $own,
         }
 
-        impl $crate::args::Arguments for Args {
-            fn declared() -> &'static [$crate::args::Argument] {
-                static ALL: std::sync::LazyLock<Vec<$crate::args::Argument>> =
+        impl $crate::shared_arguments::Arguments for Args {
+            fn declared() -> &'static [$crate::shared_arguments::Argument] {
+                static ALL: std::sync::LazyLock<Vec<$crate::shared_arguments::Argument>> =
                     std::sync::LazyLock::new(|| $crate::certificates::openssl::pipe::declared::<$made, $own>());
                 &ALL
             }
-            fn parse(module: &str, given: &$crate::value::Map) -> Result<Args, $crate::args::ArgumentError> {
+            fn parse(module: &str, given: &$crate::value::Map) -> Result<Args, $crate::shared_arguments::ArgumentError> {
                 let (made, own) = $crate::certificates::openssl::pipe::parse(module, given, Self::declared())?;
                 Ok(Args { made, own })
             }

@@ -12,6 +12,5 @@ mod service_info;
 pub mod spec;
 pub mod stack;
 
-// Keeps the import path of release 0.1.0 working.
 #[doc(hidden)]
-pub use secrets_and_configs as kept;
+pub use crate::compat::containers_docker_swarm::*;

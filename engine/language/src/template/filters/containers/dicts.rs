@@ -4,12 +4,11 @@ use super::select::{case_folded, tuples};
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
 use crate::template::values::comparison;
 use crate::template::values::containers::{list, pairs};
-use crate::template::values::convert::argument;
-use crate::template::values::convert::list_of;
+use crate::template::values::convert::{argument, list_of};
 use crate::template::values::errors::refuse;
 use minijinja::value::Tuple;
 use minijinja::{Error, Value as JinjaValue};
-use modules::value::{Map, Value};
+use protocol::value::{Map, Value};
 use std::sync::Arc;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[

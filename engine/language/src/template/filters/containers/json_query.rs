@@ -6,8 +6,8 @@ use crate::python::order::order;
 use crate::template::values::call_arguments::{DataFilter, float};
 use crate::template::values::errors::refuse;
 use minijinja::Error;
-use modules::value::{Map, Value};
 use parser::parse;
+use protocol::value::{Map, Value};
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("json_query", |v, c| {
     let text = c.text(0, "expr")?.ok_or_else(|| refuse("json_query needs an expression"))?;

@@ -6,7 +6,7 @@ use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::convert::list_of;
 use crate::template::values::errors::refuse;
 use minijinja::Error;
-use modules::value::{Map, Value};
+use protocol::value::{Map, Value};
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("keep_keys", |v, c| KeyMatcher::of(c)?.kept(v).map(Option::unwrap_or_default)),

@@ -1,19 +1,17 @@
 //! Filters on lists.
 
-use super::select;
-use super::subelements;
+use super::{select, subelements};
 use crate::diagnostic::{Diagnostic, Kind};
 use crate::template::scope::omit::is_omitted;
 use crate::template::values::call_arguments::{Call, ValueFilter, int};
 use crate::template::values::containers::list;
-use crate::template::values::convert::list_of;
-use crate::template::values::convert::{argument, python_type, text_of, to_jinja};
+use crate::template::values::convert::{argument, list_of, python_type, text_of, to_jinja};
 use crate::template::values::errors::{missed_variable, refuse};
 use crate::template::values::sequences::{self, items, tuple};
 use crate::template::values::{comparison, limits};
 use minijinja::value::ValueKind;
 use minijinja::{Error, Value as JinjaValue};
-use modules::value::Value;
+use protocol::value::Value;
 
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
     ("finalize", |_, c| argument(&c.value).map(to_jinja)),

@@ -10,10 +10,10 @@ use crate::template::values::integers;
 use crate::template::values::sequences::items;
 use minijinja::value::ValueKind;
 use minijinja::{Error, Value as JinjaValue};
-use modules::value::Value;
 use num_bigint::{BigInt, BigUint};
 use num_integer::Integer;
 use num_traits::{Float, Zero};
+use protocol::value::Value;
 use sha2::{Digest, Sha512};
 
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[("random", |_, c| random(c)), ("shuffle", |_, c| shuffle(c))];

@@ -8,7 +8,7 @@ use crate::template::values::errors::refuse;
 use crate::template::values::sequences;
 use indexmap::IndexMap;
 use minijinja::{Error, Value as JinjaValue};
-use modules::value::Value;
+use protocol::value::Value;
 
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
     ("unique", |_, c| unique(c)),

@@ -2,7 +2,7 @@
 
 use crate::template::values::errors::refuse;
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 
 /// Pairs each item with each entry of the nested list at `path`.
 pub(crate) fn subelements(value: &Value, path: &[Value], skip_missing: bool) -> Result<Vec<[Value; 2]>, Error> {

@@ -4,12 +4,13 @@
 use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::errors::refuse;
 use crate::template::values::taint;
+use host::files::content::large_content::LargeContent;
+use host::{Blobs, Host};
 use minijinja::Error;
-use modules::bulk::LargeContent;
-use modules::host::{Blobs, Host};
-use modules::module::ModuleError;
-use modules::value::{Map, Value};
-use modules::x509::{Description, Unreadable, certificate, crl, csr, private_key, public_key, serials};
+use modules::certificates::x509::asn1::serials;
+use modules::certificates::x509::{Description, Unreadable, certificate, crl, csr, private_key, public_key};
+use protocol::outcome::ModuleError;
+use protocol::value::{Map, Value};
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("x509_certificate_info", |v, _| description_value(certificate::describe(text(v)?))),

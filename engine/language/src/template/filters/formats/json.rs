@@ -5,8 +5,8 @@ use crate::python::order::order;
 use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::errors::refuse;
 use minijinja::Error;
-use modules::value::{Value, python_float};
 use protocol::byte_text;
+use protocol::value::{Value, python_float};
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("from_json", |v, _| from_json(&v.to_string())),

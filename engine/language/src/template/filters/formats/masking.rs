@@ -7,7 +7,7 @@ use crate::template::values::frame::{self, Frame};
 use crate::template::values::lazy_value::LazyValue;
 use crate::template::values::{limits, taint};
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 use std::sync::Arc;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("register_secret", register_secret), ("mask_secrets", mask_secrets)];

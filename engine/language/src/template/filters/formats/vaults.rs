@@ -6,13 +6,12 @@ use crate::template::scope::omit::without_omitted;
 use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::convert::{argument, data};
 use crate::template::values::errors::refuse;
-use crate::template::values::frame::Frame;
-use crate::template::values::frame::use_volatile;
+use crate::template::values::frame::{Frame, use_volatile};
 use crate::template::values::taint;
 use crate::vault::{self, DEFAULT_ID, Secret, Vault};
 use minijinja::{Error, Value as JinjaValue};
-use modules::value::{Map, Value};
 use protocol::byte_text;
+use protocol::value::{Map, Value};
 
 /// The default vault ID for these filters.
 const DEFAULT_FILTER_VAULT_ID: &str = "filter_default";

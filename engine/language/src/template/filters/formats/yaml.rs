@@ -10,7 +10,7 @@ use crate::template::values::node_values::plain;
 use crate::yaml::writer;
 use libyaml_safer::{Break, VersionDirective};
 use minijinja::{Error, Value as JinjaValue};
-use modules::value::Value;
+use protocol::value::Value;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("from_yaml", |v, _| match v {

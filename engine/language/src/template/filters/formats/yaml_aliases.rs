@@ -5,7 +5,7 @@ use crate::template::values::convert::data;
 use crate::template::values::lazy_value::LazyValue;
 use crate::yaml::writer::address;
 use minijinja::Value as JinjaValue;
-use modules::value::Value;
+use protocol::value::Value;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 

@@ -5,7 +5,7 @@ use crate::template::filters::network;
 use crate::template::values::call_arguments::Call;
 use crate::template::values::errors::refuse;
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 
 /// Maximum number of addresses that `usable_range` lists.
 const MAX_LISTED_ADDRESSES: u128 = 1 << 16;

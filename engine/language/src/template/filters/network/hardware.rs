@@ -6,7 +6,7 @@ use crate::template::values::call_arguments::Call;
 use crate::template::values::errors::refuse;
 use data_encoding::HEXLOWER;
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 
 /// Parses a MAC address in any common notation.
 fn bytes(text: &str) -> Option<[u8; 6]> {

@@ -3,8 +3,8 @@
 use super::address::Address;
 use crate::template::values::errors::refuse;
 use minijinja::Error;
-use modules::value::Value;
 use num_bigint::BigUint;
+use protocol::value::Value;
 
 /// Returns an address or a size as an integer.
 pub(crate) fn number(value: u128) -> Value {

@@ -7,8 +7,8 @@ use base64::Engine;
 use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig, STANDARD, URL_SAFE};
 use data_encoding::HEXLOWER;
 use minijinja::Error;
-use modules::value::Value;
 use protocol::byte_text;
+use protocol::value::Value;
 use sha1::Sha1;
 use sha2::digest::Digest;
 
@@ -81,7 +81,7 @@ fn bytes_of(value: &Value) -> Vec<u8> {
 
 /// Returns the hex digest of the data, using the hash algorithm `name`.
 fn digest(name: &str, data: &[u8]) -> Result<String, Error> {
-    modules::host::digest::hex(name, data).ok_or_else(|| refuse(format!("unsupported hash type {name}")))
+    host::formats::digest::hex(name, data).ok_or_else(|| refuse(format!("unsupported hash type {name}")))
 }
 
 /// Ansible's namespace for UUIDs.

@@ -4,9 +4,9 @@ use crate::template::values::convert::{argument, python_type, repr, text_of};
 use crate::template::values::errors::refuse;
 use crate::template::values::{integers, limits, unicode};
 use minijinja::{Error, Value as JinjaValue};
-use modules::value::python_float;
 use num_bigint::BigInt;
 use num_traits::{Signed, ToPrimitive};
+use protocol::value::python_float;
 
 /// Rust's formatting panics at a precision of 65,536. No float has this many digits.
 const MAX_FLOAT_PRECISION: usize = 10_000;

@@ -4,7 +4,7 @@ use crate::template::values::call_arguments::Call;
 use crate::template::values::errors::refuse;
 use crate::template::values::unicode::is_space;
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 
 const ENTITIES: [(&str, char); 6] = [("amp", '&'), ("lt", '<'), ("gt", '>'), ("quot", '"'), ("apos", '\''), ("nbsp", '\u{a0}')];
 /// The length of `#x10ffff;`, with some leading zeros.

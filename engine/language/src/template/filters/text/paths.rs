@@ -6,7 +6,7 @@ use crate::template::values::convert::{argument, list_of};
 use crate::template::values::errors::refuse;
 use crate::template::values::{frame, sequences};
 use minijinja::{Error, Value as JinjaValue};
-use modules::value::Value;
+use protocol::value::Value;
 use std::path::{Component, Path, PathBuf};
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[

@@ -5,10 +5,10 @@ use crate::template::values::convert::argument;
 use crate::template::values::errors::refuse;
 use crate::template::values::{containers, limits};
 use fancy_regex::Regex;
+use host::formats::python_regex::{Flags, Pattern};
 use minijinja::value::Tuple;
 use minijinja::{Error, Value as JinjaValue};
-use modules::host::formats::python_regex::{Flags, Pattern};
-use modules::value::Value;
+use protocol::value::Value;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("regex_replace", regex_replace),

@@ -6,7 +6,7 @@ use crate::template::values::convert::{repr, text_of};
 use crate::template::values::errors::refuse;
 use crate::template::values::{containers, limits, unicode};
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("lower", |v, _| Ok(Value::from(v.to_string().to_lowercase()))),

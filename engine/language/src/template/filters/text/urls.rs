@@ -3,7 +3,7 @@
 use crate::template::values::call_arguments::Call;
 use crate::template::values::errors::refuse;
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 
 /// The parts of a URL. A part that it lacks is empty.
 pub(crate) struct Url {

@@ -6,8 +6,8 @@ use crate::template::values::convert::argument;
 use crate::template::values::errors::refuse;
 use crate::template::values::{integers, unicode};
 use minijinja::Error;
-use modules::value::Value;
 use num_bigint::BigUint;
+use protocol::value::Value;
 use std::cmp::Ordering;
 
 /// A version component: a number or a word.

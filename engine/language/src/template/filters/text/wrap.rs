@@ -4,7 +4,7 @@ use crate::template::values::call_arguments::Call;
 use crate::template::values::limits;
 use crate::template::values::unicode::{self, is_space, is_word};
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 use std::collections::VecDeque;
 
 struct Options {

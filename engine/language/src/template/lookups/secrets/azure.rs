@@ -10,7 +10,7 @@ use super::{Settings, failed, once};
 use crate::template::lookups::Request;
 use crate::template::values::errors::refuse;
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 use services::azure::{Account, Chosen, FIELDS};
 use services::{Failure, encoded};
 

@@ -11,8 +11,8 @@ use crate::template::lookups::Request;
 use crate::template::values::errors::refuse;
 use data_encoding::BASE64;
 use minijinja::Error;
-use modules::value::Value;
 use protocol::byte_text;
+use protocol::value::Value;
 use services::google::{self, Chosen};
 use services::{Api, Failure, Result as Asked, encoded};
 

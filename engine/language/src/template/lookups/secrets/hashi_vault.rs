@@ -7,7 +7,7 @@ use super::{Settings, by_collection, failed, once};
 use crate::template::lookups::Request;
 use crate::template::values::errors::refuse;
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 use services::Failure;
 use services::vault::{Server, Session};
 use std::path::PathBuf;
@@ -244,7 +244,7 @@ pub(super) fn first_version(request: &Request<'_>) -> Result<Vec<Value>, Error> 
             })?;
             let data = said.get("data").cloned().unwrap_or_default();
             let about = said.as_map().into_iter().flatten().filter(|(name, _)| name.as_str() != Some("data"));
-            let about: modules::value::Map = about.map(|(name, value)| (name.clone(), value.clone())).collect();
+            let about: protocol::value::Map = about.map(|(name, value)| (name.clone(), value.clone())).collect();
             Ok(Value::map([("raw", said.clone()), ("data", data.clone()), ("secret", data), ("metadata", about.into())]))
         },
     )

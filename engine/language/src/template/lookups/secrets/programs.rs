@@ -8,8 +8,8 @@ use super::{Settings, by_collection, failed, once};
 use crate::template::lookups::Request;
 use crate::template::values::errors::refuse;
 use minijinja::Error;
-use modules::value::Value;
 use protocol::byte_text;
+use protocol::value::Value;
 use services::Failure;
 use std::process::{Command, Stdio};
 

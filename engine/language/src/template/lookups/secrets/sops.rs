@@ -8,8 +8,8 @@ use crate::template::lookups::files::located;
 use crate::template::values::errors::refuse;
 use crate::vault::sops::{Format, decrypted};
 use minijinja::Error;
-use modules::value::Value;
 use protocol::byte_text;
+use protocol::value::Value;
 
 /// Each key option, the Ansible variable that sets it for all lookups, and the environment variable
 /// that SOPS reads.

@@ -11,7 +11,7 @@ use super::{BEGIN_GAPS, Block, ENCLOSED, END_GAPS, Edit, FORGET, HAS_GAPS, KEEP_
 use crate::template::syntax::walk::{Visit, in_expr, in_stmt};
 use minijinja::machinery::Token;
 use minijinja::machinery::ast::{CallArg, Expr, ForLoop, IfCond, Stmt};
-use modules::value::GAP;
+use protocol::value::GAP;
 use std::collections::BTreeSet;
 
 /// Methods that mutate their receiver.

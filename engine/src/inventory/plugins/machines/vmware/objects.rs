@@ -1,9 +1,9 @@
 //! Fetches vSphere objects with their properties, tags and ancestors.
 
 use super::{CUSTOM, RUNS_ON, Wanted};
-use crate::error::Result;
 use crate::inventory::options::Options;
-use modules::value::{Map, Value};
+use language::diagnostic::Result;
+use protocol::value::{Map, Value};
 use services::vsphere::{self, ManagedObject, Session};
 use services::{Api, Failure};
 use std::collections::{HashMap, HashSet};

@@ -3,7 +3,7 @@
 use super::Query;
 use crate::template::values::errors::refuse;
 use minijinja::Error;
-use modules::value::Value;
+use protocol::value::Value;
 
 #[derive(Debug, Clone, PartialEq)]
 enum Token {

@@ -1,6 +1,7 @@
 //! Methods kept under their 0.1.0 names for external users.
 
-use super::{ExpectedEffects, Fleet, HostScope, PendingView, UncertainNames};
+use crate::graph::dependencies::Dependencies;
+use crate::vars::{ExpectedEffects, Fleet, HostScope, PendingView, UncertainNames};
 use std::sync::Arc;
 
 #[doc(hidden)]
@@ -63,6 +64,11 @@ impl HostScope {
 
 #[doc(hidden)]
 impl Fleet {
+    /// Alias of [`Dependencies::of`].
+    pub fn outlook(&self) -> Arc<Dependencies> {
+        Arc::new(Dependencies::of(self))
+    }
+
     /// In a plan, records that any of the host's variables may be set. Equivalent to
     /// `add_uncertain` with `UncertainNames::Any`.
     pub fn leave_open(&self, host: &str, whence: String) {
