@@ -1,20 +1,21 @@
-//! A copy of what a user has after cloning and building: playbooks, inventories, and the stand-in where the build puts it.
+//! A copy of what a user has after cloning and building: playbooks, inventories and the `loom`
+//! stand-in at its build path.
 
 use crate::program::{built, repository};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use tempfile::TempDir;
 
-/// A copy of the repository's `playbooks/` and `inventory/`, with a home beside it.
+/// A copy of the repository's `playbooks/` and `inventory/`, with a separate home directory.
 pub struct Checkout {
     folder: TempDir,
 }
 
 impl Checkout {
-    /// A new one that everybody may read, and this user id may write.
+    /// Creates a copy that is world-readable and writable by the test user.
     ///
     /// # Panics
-    /// When it cannot be made.
+    /// If the copy cannot be created.
     #[expect(clippy::new_without_default, reason = "it copies files")]
     pub fn new() -> Checkout {
         let folder = tempfile::tempdir().unwrap_or_else(|e| panic!("cannot make a folder: {e}"));
@@ -34,7 +35,7 @@ impl Checkout {
         self.folder.path().join("repository")
     }
 
-    /// An empty home.
+    /// An initially empty home directory.
     pub fn home(&self) -> PathBuf {
         self.folder.path().join("home")
     }

@@ -1,4 +1,4 @@
-//! Services of several machines, made for a case: NATS, Ethereum and Kubernetes.
+//! Multi-machine services for tests: NATS, Ethereum and Kubernetes.
 
 pub mod bus;
 pub mod ethereum;

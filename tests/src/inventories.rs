@@ -3,18 +3,18 @@
 use std::fmt::Write;
 use std::path::Path;
 
-/// Groups of every inventory that [`write()`] makes.
+/// The number of groups in every inventory that [`write()`] generates.
 pub const GROUPS: usize = 500;
 
-/// Writes an inventory of so many hosts into a folder: every group has `group_vars`, each host is in two groups and has
-/// variables of its own, and the groups stand in ten others.
+/// Writes an inventory of `hosts` hosts to `folder`. Every group has `group_vars` and belongs to
+/// one of ten parent groups. Each host is in two groups and has its own variables.
 ///
 /// # Errors
-/// A folder that cannot be written to.
+/// If the directory is not writable.
 pub fn write(folder: &Path, hosts: usize) -> std::io::Result<()> {
     let mut text = String::from("all:\n  vars: {fleet: large, ntp: [a.example.org, b.example.org]}\n  children:\n");
     let listed = |text: &mut String, group: usize| {
-        // Writing into memory cannot fail.
+        // Writing to a `String` cannot fail.
         let _ = writeln!(text, "        group{group:03}:\n          hosts:");
         for host in (group..hosts).step_by(GROUPS) {
             let _ = writeln!(

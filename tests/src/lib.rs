@@ -1,4 +1,5 @@
-//! What end-to-end cases need: real test hosts, the state of a host as a value, the programs under test.
+//! Support for end-to-end tests: real test hosts, snapshots of host state, and the programs under
+//! test.
 
 pub mod checkout;
 mod clusters;
@@ -19,7 +20,7 @@ pub use program::{Program, Run};
 pub use stand_ins::{http, links};
 pub use system::System;
 
-/// Asks until there is an answer, for at most a minute: machines may be busy.
+/// Polls `ask` until it returns `Some`, for up to a minute, because machines may be busy.
 pub fn soon<T>(mut ask: impl FnMut() -> Option<T>) -> Option<T> {
     let end = std::time::Instant::now() + std::time::Duration::from_secs(60);
     loop {
@@ -31,20 +32,22 @@ pub fn soon<T>(mut ask: impl FnMut() -> Option<T>) -> Option<T> {
     }
 }
 
-/// Which part of its work a long case is to do, and of how many: the second of four where `ENGINE_PART` is `2/4`, all unless it is set.
+/// Returns which shard of a long test to run, and the number of shards. `ENGINE_PART=2/4` selects
+/// the second of four; by default, the whole test runs.
 ///
 /// # Panics
-/// When it names no part.
+/// If `ENGINE_PART` is not a valid shard.
 pub fn part() -> (usize, usize) {
     let Ok(asked) = std::env::var("ENGINE_PART") else { return (1, 1) };
     let numbers = asked.split_once('/').and_then(|(part, of)| Some((part.parse().ok()?, of.parse().ok()?)));
     numbers.filter(|(part, of)| (1..=*of).contains(part)).unwrap_or_else(|| panic!("ENGINE_PART is a part such as 2/4, not `{asked}`"))
 }
 
-/// Why one of the programs here cannot tell anything.
+/// An error that prevents one of this crate's tools from reaching a verdict.
 pub type Failure = Box<dyn std::error::Error>;
 
-/// How such a program ends: 0 when all is as it should be, 2 when it is not, 1 when that cannot be told, with the reason.
+/// Converts a tool's result to an exit code: 0 if the check passed, 2 if it failed, and 1 on an
+/// error, which is printed.
 pub fn verdict(well: Result<bool, Failure>) -> std::process::ExitCode {
     match well {
         Ok(true) => std::process::ExitCode::SUCCESS,

@@ -1,4 +1,4 @@
-//! The programs under test: where they were built, and what a run of one answers.
+//! The programs under test: locating their binaries, running them and inspecting the result.
 
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
@@ -9,10 +9,11 @@ pub fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap_or(Path::new("/")).to_owned()
 }
 
-/// Where this build put a program: `$ENGINE_BIN_DIR`, else the newest of the target folder's profiles.
+/// Returns the path of a built program: in `$ENGINE_BIN_DIR` if that is set, otherwise the newest
+/// among the target directory's profiles.
 ///
 /// # Panics
-/// When it has not been built.
+/// If the program has not been built.
 pub fn built(name: &str) -> PathBuf {
     if let Some(folder) = std::env::var_os("ENGINE_BIN_DIR") {
         return Path::new(&folder).join(name);
@@ -25,7 +26,7 @@ pub fn built(name: &str) -> PathBuf {
     newest.unwrap_or_else(|| panic!("`{name}` is not built: run tests/run, or cargo build --profile quick --workspace first"))
 }
 
-/// The full agent and the core agent beside the program; none if it embeds them.
+/// Returns the full and core agent binaries next to `engine`. Empty if `engine` embeds them.
 pub fn agents() -> Vec<PathBuf> {
     ["engine-agent", "engine-core-agent"]
         .map(|name| built("engine").with_file_name(name))
@@ -34,7 +35,7 @@ pub fn agents() -> Vec<PathBuf> {
         .collect()
 }
 
-/// A program about to run, in an environment of its own: no colours, no configuration, `home` as its home.
+/// A command with an isolated environment: no colours, no configuration and its own home directory.
 #[derive(Debug, Clone)]
 pub struct Program {
     line: Vec<OsString>,
@@ -42,19 +43,19 @@ pub struct Program {
     folder: PathBuf,
 }
 
-/// How a run ended.
+/// The result of a run.
 #[derive(Debug, Clone)]
 pub struct Run {
-    /// Its exit code; -1 when a signal ended it.
+    /// The exit code, or -1 if the process was killed by a signal.
     pub code: i32,
-    /// What it wrote on standard output.
+    /// The standard output.
     pub out: String,
-    /// What it wrote on standard error.
+    /// The standard error.
     pub err: String,
 }
 
 impl Program {
-    /// A program with arguments, working in `folder`, with `home` as its home.
+    /// Creates a command with `folder` as its working directory and `home` as its home directory.
     pub fn new<S: AsRef<OsStr>>(program: impl AsRef<OsStr>, args: impl IntoIterator<Item = S>, home: &Path, folder: &Path) -> Program {
         let mut line = vec![program.as_ref().to_owned()];
         line.extend(args.into_iter().map(|a| a.as_ref().to_owned()));
@@ -63,29 +64,29 @@ impl Program {
         program.with("HOME", home).with("NO_COLOR", "1").with("LANG", "C.UTF-8").with("PATH", path)
     }
 
-    /// `engine` with these arguments.
+    /// Creates a command that runs `engine` with these arguments.
     pub fn engine<S: AsRef<OsStr>>(args: impl IntoIterator<Item = S>, home: &Path, folder: &Path) -> Program {
         Program::new(built("engine"), args, home, folder)
     }
 
-    /// Sees this variable.
+    /// Sets an environment variable.
     #[must_use]
     pub fn with(mut self, name: &str, value: impl AsRef<OsStr>) -> Program {
         self.environment.push((name.into(), value.as_ref().to_owned()));
         self
     }
 
-    /// Runs as the last arguments of this line.
+    /// Prefixes the command with a wrapper command.
     #[must_use]
     pub fn under<S: AsRef<OsStr>>(mut self, line: impl IntoIterator<Item = S>) -> Program {
         self.line.splice(0..0, line.into_iter().map(|a| a.as_ref().to_owned()));
         self
     }
 
-    /// Runs it to its end, without standard input.
+    /// Runs the command to completion, without standard input.
     ///
     /// # Panics
-    /// When it cannot be started.
+    /// If it cannot be started.
     pub fn run(&self) -> Run {
         let mut command = Command::new(&self.line[0]);
         command.args(&self.line[1..]).env_clear().current_dir(&self.folder).stdin(Stdio::null());
@@ -97,17 +98,18 @@ impl Program {
 }
 
 impl Run {
-    /// The same, if it ended with this code.
+    /// Asserts the exit code and returns the run.
     ///
     /// # Panics
-    /// With all it wrote, when it ended otherwise.
+    /// If the code differs. The message includes all output.
     #[track_caller]
     pub fn expect(self, code: i32) -> Run {
         assert_eq!(self.code, code, "\n--- standard output\n{}\n--- standard error\n{}", self.out, self.err);
         self
     }
 
-    /// The resources of this host that a plan names, each with its task: `+ file /etc/motd  mode 0644  # Greet (site.yaml:3)`.
+    /// Returns the plan's resources for `host`, each with its task:
+    /// `+ file /etc/motd  mode 0644  # Greet (site.yaml:3)`.
     pub fn resources(&self, host: &str) -> Vec<String> {
         let (mut found, mut inside, mut task) = (Vec::new(), false, "");
         let mut lines = self.out.lines().filter(|line| !line.is_empty()).peekable();
@@ -117,17 +119,19 @@ impl Run {
             if indent == 0 {
                 inside = line.split(", ").any(|h| h == host);
             }
-            // Under a role or a reason they stand further right, and texts further still.
+            // Resources under a role or a reason are indented further, and file content further
+            // still.
             let is_resource = matches!(indent, 2 | 4) && ["+ ", "~ ", "- ", "! ", "? ", "x "].iter().any(|sign| words.starts_with(sign));
             if !is_resource || !inside {
                 continue;
             }
-            // A task stands behind its first resource, or below it where there is no room.
+            // The task name follows its first resource, or is on the next line if it does not fit.
             let below = lines.peek().and_then(|next| next.trim_start().strip_prefix("# "));
             task = words.split_once("  # ").map(|(_, task)| task).or(below).unwrap_or(task);
             let words = words.split("  # ").next().unwrap_or_default();
             let (names, attributes) = words.split_once("  ").unwrap_or((words, ""));
-            // Several of a kind share a line; a command may hold commas of its own, and packages tell what they need.
+            // Resources of one kind share a line, separated by commas. Do not split commands, which
+            // may contain commas, or packages, which list their dependencies.
             let is_one = words.starts_with("! ") || words.contains(" package ");
             let names: Vec<&str> = if is_one { vec![names] } else { names.split(", ").collect() };
             let kind = names[0].rsplit_once(' ').map_or("", |(kind, _)| kind);

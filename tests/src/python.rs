@@ -8,25 +8,25 @@ use std::process::Command;
 /// The release of Ansible that engine is compared with, along with its collections.
 pub const ANSIBLE: [&str; 2] = ["ansible-core==2.21.5", "ansible==14.5.0"];
 
-/// The folder of its programs, installed there once.
+/// Returns the directory with Ansible's executables, installing them on first use.
 ///
 /// # Errors
-/// As [`installed`] has them.
+/// See [`installed`].
 pub fn ansible() -> Result<PathBuf, Failure> {
     Ok(installed("ansible-14.5.0", &ANSIBLE)?.join("bin"))
 }
 
-/// A folder of the cache whose `bin` has the programs of these packages, installed there once.
+/// Returns a cached virtual environment with these packages, creating it on first use.
 ///
 /// # Errors
-/// There is no Python with `venv`, or PyPI does not have them for it.
+/// If there is no Python with `venv`, or PyPI does not have the packages for that version.
 pub fn installed(name: &str, packages: &[&str]) -> Result<PathBuf, Failure> {
     let environment = cache().join(name);
     let done = environment.join("installed");
     if done.exists() {
         return Ok(environment);
     }
-    // The newest: current versions of ansible-core need 3.12.
+    // Prefer the newest Python, because current versions of ansible-core need 3.12.
     let runs = |python: &&str| Command::new(python).args(["-c", "import venv"]).output().is_ok_and(|said| said.status.success());
     let python = ["python3.14", "python3.13", "python3.12", "python3"].into_iter().find(runs);
     let python = python.ok_or("there is no Python with its module `venv` on this machine")?;

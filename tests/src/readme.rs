@@ -1,14 +1,16 @@
-//! The commands of the README and of the page on ready playbooks, so that cases run them as they are written.
+//! Extracts commands from the README and the page on bundled playbooks, so that tests run them
+//! exactly as written.
 
 use crate::program::repository;
 
-/// The pages whose commands need what this repository has: test hosts, playbooks, virtual machines. The cases of `engine` run all others.
+/// The pages whose commands need this repository's test hosts, playbooks or virtual machines. The
+/// `engine` crate's tests cover all other pages.
 const PAGES: [&str; 2] = ["README.md", "engine/docs/playbooks.md"];
 
-/// Every line of their blocks marked `sh`.
+/// Returns every line of the pages' `sh` blocks.
 ///
 /// # Panics
-/// When a page is missing.
+/// If a page is missing.
 pub fn commands() -> Vec<String> {
     let read = |page| std::fs::read_to_string(repository().join(page)).unwrap_or_else(|e| panic!("{page}: {e}"));
     let text = PAGES.map(read).join("\n");
@@ -25,10 +27,10 @@ pub fn commands() -> Vec<String> {
     found
 }
 
-/// The lines of the README's block that begins so.
+/// Returns the lines of the README block that begins with `start`.
 ///
 /// # Panics
-/// When it has none.
+/// If there is no such block.
 pub fn block(start: &str) -> Vec<String> {
     let text = std::fs::read_to_string(repository().join("README.md")).unwrap_or_else(|e| panic!("README.md: {e}"));
     let mut lines = text.lines().skip_while(|line| !line.starts_with(start)).peekable();
@@ -36,7 +38,8 @@ pub fn block(start: &str) -> Vec<String> {
     lines.take_while(|line| *line != "```").map(str::to_owned).collect()
 }
 
-/// The arguments of a README line that runs `engine`, in one of the ways to run it; `None` for other programs.
+/// Returns the arguments of a README command that runs `engine`, directly or through Cargo. Returns
+/// `None` for other programs.
 pub fn engine_arguments(command: &str) -> Option<Vec<&str>> {
     let command = command.strip_prefix("cargo build --release && ").unwrap_or(command);
     let mut rest = command.strip_prefix("cargo run --release --bin engine -- ").or_else(|| command.strip_prefix("engine "))?;

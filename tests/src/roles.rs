@@ -1,14 +1,14 @@
-//! Well-known roles, and the packages that they install: what `tests/roles/take` has put at hand.
+//! Popular roles and the packages that they install, as prepared by `tests/roles/take`.
 
 use crate::program::repository;
 use crate::{Failure, Hosts};
 use std::path::PathBuf;
 use std::process::Command;
 
-/// Where the packages stand on the hosts.
+/// The package directory on the hosts.
 const PACKAGES: &str = "/opt/packages";
 
-/// The playbooks of roles whose names start with one of these words; all without any.
+/// Lists the role playbooks whose names start with one of `wanted`, or all of them if it is empty.
 pub fn playbooks(wanted: &[String]) -> Result<Vec<PathBuf>, Failure> {
     let entries = std::fs::read_dir(repository().join("tests/roles"))?.flatten().map(|entry| entry.path());
     let mut found: Vec<PathBuf> = entries.filter(|path| path.extension().is_some_and(|ending| ending == "yaml")).collect();
@@ -20,7 +20,7 @@ pub fn playbooks(wanted: &[String]) -> Result<Vec<PathBuf>, Failure> {
     Ok(found)
 }
 
-/// Gives a host the packages that roles install, as its only source.
+/// Copies the roles' packages to a host and makes them its only apt source.
 pub fn stock(hosts: &Hosts, host: usize) -> Result<(), Failure> {
     let packages =
         std::env::var_os("ENGINE_PACKAGES").ok_or("ENGINE_PACKAGES names no folder of packages: `tests/roles/take` makes one")?;

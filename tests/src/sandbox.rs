@@ -1,24 +1,25 @@
-//! A network of its own on this machine, so that what listens on fixed ports meets nothing else.
+//! A private network on this machine, so that programs with fixed ports cannot conflict with
+//! anything else.
 
 use crate::Program;
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
-/// Nobody's numbers; cases of unprivileged users run as nobody when the tests run as root.
+/// The user and group ID of `nobody`, which unprivileged tests use when the suite runs as root.
 pub const NOBODY: u32 = 65534;
 
-/// A network namespace with nothing but loopback; its processes end when it is dropped.
+/// A network namespace with only loopback. Its processes are killed on drop.
 pub struct Sandbox {
     holder: Child,
     root: bool,
 }
 
 impl Sandbox {
-    /// A new one.
+    /// Creates a namespace.
     ///
     /// # Panics
-    /// When the kernel allows this user none.
+    /// If the kernel does not allow this user to create one.
     #[expect(clippy::new_without_default, reason = "it starts a process")]
     pub fn new() -> Sandbox {
         let id = Command::new("id").arg("-u").output().unwrap_or_else(|e| panic!("id: {e}"));
@@ -41,7 +42,7 @@ impl Sandbox {
         self.root
     }
 
-    /// The program, run in this network, and as nobody where the tests run as root.
+    /// Wraps a program to run in this network, and as `nobody` if the tests run as root.
     #[must_use]
     pub fn unprivileged(&self, program: Program) -> Program {
         let pid = self.holder.id().to_string();
@@ -52,10 +53,10 @@ impl Sandbox {
         program.under(["nsenter", "--target", &pid, "--net", "setpriv", "--reuid", &nobody, "--regid", &nobody, "--clear-groups"])
     }
 
-    /// What a shell line prints in this network.
+    /// Runs a shell command in this network and returns its stdout.
     ///
     /// # Panics
-    /// When it fails.
+    /// If the command fails.
     pub fn sh(&self, line: &str) -> String {
         let run = self.unprivileged(Program::new("sh", ["-c", line], &PathBuf::from("/"), &PathBuf::from("/"))).run();
         run.expect(0).out
@@ -71,7 +72,7 @@ impl Sandbox {
 
 impl Drop for Sandbox {
     fn drop(&mut self) {
-        // What a failed case left running goes with its network.
+        // Kill anything that a failed test left running.
         let _ = Command::new("kill").arg("-KILL").args(self.processes()).stderr(Stdio::null()).status();
         let _ = self.holder.kill();
         let _ = self.holder.wait();

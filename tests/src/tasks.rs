@@ -1,11 +1,11 @@
-//! Tasks run on one real host.
+//! Runs tasks on one real host.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
 use crate::{Hosts, Program, Run};
 use std::path::Path;
 
-/// One host, and a folder to run playbooks for it from.
+/// One host, and a working directory for its playbooks.
 pub struct Bench {
     /// The host.
     pub hosts: Hosts,
@@ -13,7 +13,8 @@ pub struct Bench {
 }
 
 impl Bench {
-    /// A host with these Debian packages; `None` as [`Hosts::for_case`].
+    /// Boots a host with these Debian packages. Returns `None` in the same cases as
+    /// [`Hosts::for_case`].
     pub fn new(packages: &[&str]) -> Option<Bench> {
         let hosts = Hosts::for_case(1, packages)?;
         let folder = tempfile::tempdir().unwrap();
@@ -21,7 +22,7 @@ impl Bench {
         Some(Bench { hosts, folder })
     }
 
-    /// The folder.
+    /// The working directory.
     pub fn path(&self) -> &Path {
         self.folder.path()
     }
@@ -34,7 +35,7 @@ impl Bench {
         Program::engine(args, self.path(), self.path()).run()
     }
 
-    /// Plans and applies tasks, and sees that nothing is left to do; what was planned.
+    /// Plans and applies tasks, asserts that nothing is left to do, and returns the first plan.
     #[track_caller]
     pub fn settles(&self, tasks: &str) -> Run {
         let plan = self.engine(&["plan"], tasks).expect(0);
@@ -43,7 +44,7 @@ impl Bench {
         plan
     }
 
-    /// What a shell line prints on the host, run as root, without blanks around.
+    /// Runs a shell command on the host as root and returns its trimmed stdout.
     pub fn sh(&self, line: &str) -> String {
         self.hosts.sh(0, line).trim().to_owned()
     }

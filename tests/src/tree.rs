@@ -1,4 +1,5 @@
-//! The state of a host as a value: every file's path, owner, mode, time and content, and every unit's state.
+//! Snapshots of a host's state: every file's path, owner, mode, modification time and content, and
+//! every unit's state.
 
 use crate::Hosts;
 use sha2::{Digest, Sha256};
@@ -6,32 +7,33 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-/// What is compared: where configuration, programs and data live.
+/// The directories that are compared, which hold configuration, programs and data.
 const FOLDERS: [&str; 8] = ["etc", "usr/local", "home", "root", "opt", "srv", "var/lib", "var/spool"];
 
-/// What a host writes by itself: seeds, clocks, timers' stamps, sudo's lecture.
-const OWN: [&str; 4] = ["var/lib/systemd", "var/lib/private", "var/lib/sudo", "var/lib/dhcp"];
+/// Directories that a host updates by itself: random seeds, clocks, timer stamps and sudo's lecture
+/// status.
+const SELF_UPDATING_PATHS: [&str; 4] = ["var/lib/systemd", "var/lib/private", "var/lib/sudo", "var/lib/dhcp"];
 
-/// Units that come and go with every login, and with every container.
-const PASSING: [&str; 6] = ["session-", "user@", "user-runtime-dir@", "run-user-", "run-docker", "var-lib-docker"];
+/// Prefixes of transient units that are created for each login or container.
+const TRANSIENT_UNITS: [&str; 6] = ["session-", "user@", "user-runtime-dir@", "run-user-", "run-docker", "var-lib-docker"];
 
-/// A host's files and units; equal when nothing changed.
+/// A snapshot of a host's files and units. Two snapshots are equal if nothing changed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct State(BTreeMap<String, String>);
 
 impl State {
-    /// A host's state now, without the folders named (relative to `/`).
+    /// Takes a snapshot, excluding the directories in `without` (relative to `/`).
     pub fn of(hosts: &Hosts, index: usize, without: &[&str]) -> State {
         let mut entries = files(hosts.root(index), without);
         for row in hosts.sh(index, UNITS).lines() {
-            if let Some((unit, state)) = row.split_once(' ').filter(|(unit, _)| !PASSING.iter().any(|l| unit.starts_with(l))) {
+            if let Some((unit, state)) = row.split_once(' ').filter(|(unit, _)| !TRANSIENT_UNITS.iter().any(|l| unit.starts_with(l))) {
                 entries.insert(format!("unit {unit}"), state.to_owned());
             }
         }
         State(entries)
     }
 
-    /// The same without times: what two hosts can have in common.
+    /// Removes timestamps, so that two hosts can be compared.
     #[must_use]
     pub fn lasting(self) -> State {
         let untimed = |(name, row): (String, String)| {
@@ -43,7 +45,7 @@ impl State {
         State(self.0.into_iter().map(untimed).collect())
     }
 
-    /// What changed, a line each with what is there now: `+` new, `-` gone, `~` other.
+    /// Lists the changes with their new state, one per line: `+` added, `-` removed, `~` modified.
     pub fn changes(&self, after: &State) -> Vec<String> {
         let gone = self.0.keys().filter(|k| !after.0.contains_key(*k)).map(|k| format!("- {k}"));
         let now = after.0.iter().filter(|(k, now)| self.0.get(*k) != Some(now));
@@ -51,7 +53,7 @@ impl State {
         gone.chain(now).collect()
     }
 
-    /// What differs, a line each: `+` new, `-` gone, `~` other.
+    /// Lists the differences, one per line: `+` added, `-` removed, `~` modified.
     pub fn difference(&self, after: &State) -> Vec<String> {
         let gone = self.0.keys().filter(|k| !after.0.contains_key(*k)).map(|k| format!("- {k}"));
         let new = after.0.iter().filter_map(|(k, now)| match self.0.get(k) {
@@ -63,11 +65,12 @@ impl State {
     }
 }
 
-/// One line a unit: its name, whether it is enabled, active, and since when its main process runs.
+/// Prints one line per unit: its name, whether it is enabled and active, and when its main process
+/// started.
 const UNITS: &str = "systemctl show --property=Id,UnitFileState,ActiveState,ExecMainStartTimestampMonotonic,Where '*.service' '*.timer' '*.socket' '*.mount' \
     | awk -F= '/^$/ {print id, rest; rest = \"\"; next} $1 == \"Id\" {id = $2; next} {rest = rest $0 \" \"} END {print id, rest}'";
 
-/// Every file below the compared folders of a root.
+/// Returns every file in the compared directories under `root`.
 fn files(root: &Path, without: &[&str]) -> BTreeMap<String, String> {
     let mut entries = BTreeMap::new();
     for folder in FOLDERS {
@@ -77,11 +80,11 @@ fn files(root: &Path, without: &[&str]) -> BTreeMap<String, String> {
 }
 
 fn walk(root: &Path, path: &Path, without: &[&str], entries: &mut BTreeMap<String, String>) {
-    if OWN.iter().chain(without).any(|w| Path::new(w) == path) {
+    if SELF_UPDATING_PATHS.iter().chain(without).any(|w| Path::new(w) == path) {
         return;
     }
     let full = root.join(path);
-    // A file may vanish between listing and reading: then it is not part of the state.
+    // A file that vanishes between listing and reading is not part of the state.
     let Ok(meta) = std::fs::symlink_metadata(&full) else { return };
     let content = if meta.is_symlink() {
         std::fs::read_link(&full).map(|to| to.to_string_lossy().into_owned()).unwrap_or_default()

@@ -1,4 +1,5 @@
-//! The benchmark's parts, without running it: the script parses, engine reads the playbook, pyinfra is given its tasks.
+//! Checks the benchmark without running it: the script parses, engine can read the playbook, and
+//! pyinfra's tasks match the playbook's.
 
 use std::process::Command;
 use tests::Program;

@@ -1,5 +1,5 @@
-//! Cases on real hosts and of what this repository documents, each file a subject. They are one test program, since linking it takes
-//! longer than many of them: a new file needs its line below.
+//! Tests on real hosts and of the repository's documentation, one file per topic. They share one
+//! test binary because linking takes longer than many of the tests, so declare each new file below.
 
 mod bench;
 mod readme;
@@ -83,7 +83,7 @@ mod resume;
 #[path = "runs/tools.rs"]
 mod tools;
 
-/// Without its line, a file would not even be compiled.
+/// A file that is not declared above would never be compiled.
 #[test]
 fn every_file_has_its_line() {
     let subjects = subjects(&std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests"));
@@ -91,8 +91,8 @@ fn every_file_has_its_line() {
     assert_eq!(missing, Vec::<&String>::new());
 }
 
-/// The names of the files with cases in a folder and those below it. What lies beside a `mod.rs` belongs to that one, and
-/// a folder's file may have its line in the file of the folder's name.
+/// Lists the test modules under `folder`, recursively. A directory with a `mod.rs` counts as one
+/// module, and files that are declared by the file named after their directory are skipped.
 fn subjects(folder: &std::path::Path) -> Vec<String> {
     let is_rust = |path: &std::path::Path| path.extension().is_some_and(|end| end == "rs");
     let name = |path: &std::path::Path| path.file_stem().and_then(std::ffi::OsStr::to_str).map(str::to_owned);

@@ -1,4 +1,4 @@
-//! The README: every command in it does what it says.
+//! Checks that every command in the README works as described.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -10,7 +10,7 @@ use tests::readme::{block, commands, engine_arguments};
 use tests::sandbox::Sandbox;
 use tests::{Hosts, Program, soon};
 
-/// What `/status` of the nodes at these query ports answers.
+/// Fetches `/status` from the nodes on these query ports.
 fn statuses(sandbox: &Sandbox, ports: &[u16]) -> Vec<Value> {
     let ask = |port: &u16| sandbox.sh(&format!("curl -sS --max-time 5 http://127.0.0.1:{port}/status"));
     ports.iter().map(|port| serde_json::from_str(&ask(port)).unwrap()).collect()
@@ -23,7 +23,7 @@ fn every_command_is_run_by_a_case() {
         let known = engine_arguments(&command).is_some_and(|args| {
             args.iter().any(|a| a.starts_with("inventory/") || ["plan.json", "vagrant/"].contains(a)) || args[0] == "modules"
         });
-        // The workspace has several programs: without its name, cargo runs none.
+        // The workspace has several binaries, so `cargo run` needs `--bin`.
         assert!(!command.contains("cargo run") || command.contains(" --bin "), "`{command}` does not say which program");
         assert!(known || elsewhere.contains(&command.as_str()), "no case runs `{command}`");
         if let Some(path) = command.split(' ').next().filter(|c| ["tests/", "vagrant/"].iter().any(|folder| c.starts_with(folder))) {
@@ -53,12 +53,12 @@ fn the_plan_of_the_first_screen_is_what_two_hosts_answer() {
     }
     let shown = block("$ engine plan").split_off(1);
     let run = Program::engine(["plan", "-i", "hosts.yaml"], desk.path(), desk.path()).run().expect(0);
-    // Debian's packages have other versions from time to time.
+    // Ignore Debian's package versions, which change over time.
     let lasting = |line: &str| line.split(" nginx 1.").next().map(str::to_owned);
     assert_eq!(run.out.lines().map(lasting).collect::<Vec<_>>(), shown.iter().map(|line| lasting(line)).collect::<Vec<_>>(), "{}", run.out);
 }
 
-/// The variables that a playbook's README lists: what stands in the first column of a table, and is a variable's name.
+/// Returns the variable names in the first column of a playbook README's tables.
 fn documented(readme: &str) -> BTreeSet<String> {
     let cells = readme.lines().filter_map(|line| line.strip_prefix("| `")?.split(" |").next());
     let names = cells.flat_map(|cell| cell.split('`').step_by(2));
@@ -97,7 +97,8 @@ fn the_local_cluster_comes_up_stays_and_goes() {
     engine(&["plan", "--detailed-exitcode", "-i", "inventory/local.yaml"]).run().expect(2);
     engine(first).run().expect(0);
     let all_reached = |nodes: &Vec<Value>| nodes.iter().all(|node| node["peers"].as_array().unwrap().len() == 3);
-    // The playbook waits until every pair is connected; that both ends dialed takes a moment more.
+    // The playbook waits only until every pair is connected; dialing in both directions takes a
+    // moment longer.
     let nodes =
         soon(|| Some(statuses(&sandbox, &[9999, 10009, 10019, 10029])).filter(all_reached)).expect("a node did not reach all others");
     for node in &nodes {

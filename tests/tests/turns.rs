@@ -1,4 +1,5 @@
-//! What `tests/turns` names is there, and what has to run each time takes no turns.
+//! Checks that the tests listed in `tests/turns` exist, and that the tests that must always run are
+//! not in that rotation.
 
 use tests::program::repository;
 

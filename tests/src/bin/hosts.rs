@@ -1,4 +1,4 @@
-//! Test hosts by hand: `up N`, `ssh N LINE`, `inventory`, `down`.
+//! Manages test hosts for manual use: `up N`, `ssh N LINE`, `inventory` and `down`.
 
 use clap::{Parser, Subcommand};
 use std::process::{Command, ExitCode};

@@ -1,5 +1,6 @@
-//! A small API server: discovery, reading, listing, removing and server-side apply of any object, with field managers, conflicts and dry
-//! runs as <https://kubernetes.io/docs/reference/using-api/server-side-apply/> describes them. It runs nothing that is declared.
+//! A minimal Kubernetes API server. It supports discovery, get, list, delete and server-side apply
+//! of any object, with field managers, conflicts and dry runs as described in
+//! <https://kubernetes.io/docs/reference/using-api/server-side-apply/>. It runs no workloads.
 
 mod fields;
 
@@ -10,13 +11,13 @@ use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::sync::{Arc, Mutex};
 
-/// Objects by their paths.
+/// Objects by API path.
 type Store = BTreeMap<String, Value>;
 
-/// Why a request is refused: the status, its reason, and words.
+/// An error response: the status code, reason and message.
 type Refusal = (u16, &'static str, String);
 
-/// The kinds there are: group and version, kind, plural, whether in a namespace.
+/// The supported kinds: group and version, kind, plural name, and whether it is namespaced.
 const KINDS: [(&str, &str, &str, bool); 5] = [
     ("v1", "Namespace", "namespaces", false),
     ("v1", "Secret", "secrets", true),
@@ -25,10 +26,10 @@ const KINDS: [(&str, &str, &str, bool); 5] = [
     ("apps/v1", "StatefulSet", "statefulsets", true),
 ];
 
-/// Starts one for as long as the process lives; its address.
+/// Starts a server that runs until the process exits, and returns its URL.
 ///
 /// # Panics
-/// When there is no free port.
+/// If there is no free port.
 pub fn start() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap_or_else(|e| panic!("no free port: {e}"));
     let url = format!("http://{}", listener.local_addr().unwrap_or_else(|e| panic!("{e}")));
@@ -52,13 +53,14 @@ fn not_found(path: &str) -> Refusal {
     (404, "NotFound", format!("{plural} {name:?} not found"))
 }
 
-/// Milliseconds since 1970.
+/// Milliseconds since the Unix epoch.
 fn now() -> u128 {
     std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis()
 }
 
-/// Removes the namespaces that are to go, with what is in them: not at once, as their controller does.
-fn tidy(store: &mut Store) {
+/// Deletes terminating namespaces and their contents after a delay, like the real namespace
+/// controller.
+fn reap_namespaces(store: &mut Store) {
     let is_over = |object: &Value| {
         object["metadata"]["deletionTimestamp"]
             .as_str()
@@ -73,7 +75,7 @@ fn tidy(store: &mut Store) {
 }
 
 fn answer(request: &Request, store: &mut Store) -> Result<Value, Refusal> {
-    tidy(store);
+    reap_namespaces(store);
     let path = request.path.as_str();
     let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
     let version = path.strip_prefix("/apis/").or_else(|| path.strip_prefix("/api/")).unwrap_or_default();
@@ -101,7 +103,7 @@ fn answer(request: &Request, store: &mut Store) -> Result<Value, Refusal> {
             let (path, status) = path.strip_suffix("/status").map_or((path, false), |path| (path, true));
             let before = store.get(path).cloned();
             let after = match (&before, request.media.contains("apply-patch")) {
-                (before, true) => applied(request, path, before.as_ref(), &body, store)?,
+                (before, true) => server_side_apply(request, path, before.as_ref(), &body, store)?,
                 (None, false) => return Err(not_found(path)),
                 (Some(before), false) => {
                     let mut after = before.clone();
@@ -112,7 +114,7 @@ fn answer(request: &Request, store: &mut Store) -> Result<Value, Refusal> {
                     after
                 }
             };
-            let after = checked(before.as_ref(), after)?;
+            let after = validate(before.as_ref(), after)?;
             if !dry {
                 store.insert(path.to_owned(), after.clone());
             }
@@ -122,7 +124,7 @@ fn answer(request: &Request, store: &mut Store) -> Result<Value, Refusal> {
     }
 }
 
-/// A parameter of the query, decoded.
+/// Returns a decoded query parameter.
 fn parameter(request: &Request, name: &str) -> Option<String> {
     let value = request.query.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))?;
     let mut parts = value.split('%');
@@ -143,8 +145,8 @@ fn list(request: &Request, store: &Store) -> Value {
     json!({"kind": "List", "apiVersion": "v1", "items": found.map(|(_, object)| object.clone()).collect::<Vec<_>>()})
 }
 
-/// What an apply makes of an object, or of none.
-fn applied(request: &Request, path: &str, before: Option<&Value>, body: &Value, store: &Store) -> Result<Value, Refusal> {
+/// Returns the result of a server-side apply to an existing or new object.
+fn server_side_apply(request: &Request, path: &str, before: Option<&Value>, body: &Value, store: &Store) -> Result<Value, Refusal> {
     let namespace = body["metadata"]["namespace"].as_str();
     if let Some(namespace) = namespace.filter(|name| !store.contains_key(&format!("/api/v1/namespaces/{name}"))) {
         return Err((404, "NotFound", format!("namespaces {namespace:?} not found")));
@@ -178,14 +180,14 @@ fn merge(object: &mut Value, patch: &Value) {
     }
 }
 
-/// What may not be changed of a StatefulSet.
-fn fixed(set: &Value) -> BTreeMap<&String, &Value> {
+/// Returns the immutable fields of a StatefulSet.
+fn immutable_fields(set: &Value) -> BTreeMap<&String, &Value> {
     let all = set["spec"].as_object().into_iter().flatten();
     all.filter(|(name, _)| !["replicas", "template", "updateStrategy"].contains(&name.as_str())).collect()
 }
 
-/// The object with the server's defaults and its next generation, unless it may not be so.
-fn checked(before: Option<&Value>, mut after: Value) -> Result<Value, Refusal> {
+/// Validates the object and adds the server's defaults and its next generation.
+fn validate(before: Option<&Value>, mut after: Value) -> Result<Value, Refusal> {
     let (kind, name) =
         (after["kind"].as_str().unwrap_or_default().to_owned(), after["metadata"]["name"].as_str().unwrap_or_default().to_owned());
     let defaults = match kind.as_str() {
@@ -202,7 +204,7 @@ fn checked(before: Option<&Value>, mut after: Value) -> Result<Value, Refusal> {
     if kind == "StatefulSet" && !after["spec"]["replicas"].is_u64() {
         return invalid("spec.replicas: Invalid value");
     }
-    if before.is_some_and(|before| kind == "StatefulSet" && fixed(before) != fixed(&after)) {
+    if before.is_some_and(|before| kind == "StatefulSet" && immutable_fields(before) != immutable_fields(&after)) {
         return invalid(
             "spec: Forbidden: updates to statefulset spec for fields other than 'replicas', 'template', and 'updateStrategy' are forbidden",
         );

@@ -1,4 +1,5 @@
-//! The Debian image below every host, and layers of packages over it; each made once and kept in the cache.
+//! The Debian base image of every host and the package layers on top of it. Each is built once and
+//! cached.
 
 use super::{Error, cache, call, io};
 use sha2::{Digest, Sha256};
@@ -6,16 +7,20 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// What carol's sudo asks for.
+/// The sudo password of the user `carol`.
 pub const CAROLS_PASSWORD: &str = "correct horse";
 
 const RELEASE: &str = "bookworm";
 const PACKAGES: &str = "systemd,systemd-sysv,dbus,openssh-server,iproute2,sudo,nftables,iptables,ca-certificates,curl,procps,\
 iputils-ping,libpam-systemd,kmod,netbase,cron,unzip,xz-utils,bzip2,usr-is-merged";
 
-/// Run in the new image, `$1` being carol's password. What starts by itself later would look like a change made by the program under test.
-/// OpenSSH 9's own choice of a key exchange, sntrup761, takes each client a quarter of a second of work, and the cases log in hundreds
-/// of times. apt's cache would be made by every host anew, and generators for disks that none has would run each time systemd reads its units.
+/// The setup script for a new image; `$1` is carol's password.
+///
+/// It disables timers, whose effects would look like changes made by the program under test. It
+/// disables OpenSSH 9's default key exchange, sntrup761, which costs each client a quarter of a
+/// second of CPU time, because the tests log in hundreds of times. It builds apt's cache, so that
+/// each host does not have to, and masks generators for disks that no host has, which would run
+/// every time systemd loads its units.
 const SETUP: &str = r#"set -e
 useradd -m -s /bin/bash ubuntu
 useradd -m -s /bin/bash carol
@@ -43,7 +48,7 @@ chown -R carol: /home/carol/.ssh /home/carol/.cache
 rm -rf /var/cache/apt/archives/*.deb
 apt-get -q check"#;
 
-/// Waits until no other process makes the image or layer of this name.
+/// Waits until no other process is building the image or layer with this name.
 fn lock(name: &str) -> Result<File, Error> {
     let folder = cache();
     std::fs::create_dir_all(&folder).map_err(io(&folder))?;
@@ -57,12 +62,12 @@ fn digest(text: &str) -> String {
     Sha256::digest(text).iter().take(4).map(|b| format!("{b:02x}")).collect()
 }
 
-/// The private key that opens every user of every host.
+/// The private key that is authorized for every user on every host.
 pub(super) fn key() -> PathBuf {
     cache().join("id_ed25519")
 }
 
-/// The hosts' own public key, `ssh-ed25519 …`.
+/// Returns the hosts' public host key, `ssh-ed25519 …`.
 pub(super) fn host_key(lower: &str) -> Result<String, Error> {
     let base = lower.rsplit(':').next().unwrap_or(lower);
     let path = Path::new(base).join("etc/ssh/ssh_host_ed25519_key.pub");
@@ -70,8 +75,8 @@ pub(super) fn host_key(lower: &str) -> Result<String, Error> {
     Ok(text.split(' ').take(2).collect::<Vec<_>>().join(" ").trim().to_owned())
 }
 
-/// The lower folders of an overlay, uppermost first, for hosts with these packages; made now where they are missing. Each set of packages
-/// is a layer over those before it.
+/// Returns the overlay's lower directories, topmost first, for hosts with these packages, and
+/// builds any that are missing. Each package set is a layer on top of the previous ones.
 pub(super) fn lower(sets: &[&[&str]]) -> Result<String, Error> {
     let base = base()?.to_string_lossy().into_owned();
     sets.iter().filter(|packages| !packages.is_empty()).try_fold(base, |below, packages| {
@@ -80,10 +85,10 @@ pub(super) fn lower(sets: &[&[&str]]) -> Result<String, Error> {
     })
 }
 
-/// Makes the image of all hosts, unless it is there.
+/// Builds the base image unless it is cached.
 ///
 /// # Errors
-/// It cannot be made here.
+/// If the image cannot be built on this machine.
 pub fn prepare() -> Result<(), Error> {
     base().map(drop)
 }
@@ -105,7 +110,7 @@ fn base() -> Result<PathBuf, Error> {
     }
     eprintln!("making the test hosts' image, once: about a minute");
     let packages = format!("--include={PACKAGES}");
-    // It may be lost as a whole, so nothing waits for the disk. Lists of packages stay, as on machines that people use.
+    // The image is disposable, so skip disk syncs. Keep the package lists, as real machines do.
     let options = ["--variant=minbase", "--components=main", "--dpkgopt=force-unsafe-io", "--skip=cleanup/apt"];
     let merged = "--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr";
     call("mmdebstrap", &[&options[..], &[merged, &packages, RELEASE, &new.to_string_lossy(), "http://deb.debian.org/debian"]].concat())?;
@@ -118,7 +123,7 @@ fn base() -> Result<PathBuf, Error> {
 
 fn layer(below: &str, packages: &[&str]) -> Result<PathBuf, Error> {
     let name = format!("layer-{}", digest(&format!("{below} {}", packages.join(" "))));
-    // Whoever needs other packages does not wait for these.
+    // Lock per layer, so that builds of other package sets do not wait.
     let _lock = lock(&name)?;
     let done = cache().join(&name);
     if done.exists() {
@@ -126,7 +131,7 @@ fn layer(below: &str, packages: &[&str]) -> Result<PathBuf, Error> {
     }
     let work = cache().join(format!("{name}.new"));
     let root = work.join("root");
-    // A run that was killed while making a layer leaves its mounts.
+    // A run that was killed while building a layer leaves its mounts behind.
     for mount in ["root/proc", "root"] {
         let _ = call("umount", &["-l", &work.join(mount).to_string_lossy()]);
     }
@@ -148,8 +153,8 @@ fn layer(below: &str, packages: &[&str]) -> Result<PathBuf, Error> {
     Ok(done)
 }
 
-/// Installs packages without starting their services: Debian's, and what is written `NAME==VERSION` from PyPI, without
-/// what that needs in turn.
+/// Installs packages without starting their services. Names of the form `NAME==VERSION` come from
+/// PyPI, without their dependencies; all others come from Debian.
 fn install(root: &Path, packages: &[&str]) -> Result<(), Error> {
     let refuse = root.join("usr/sbin/policy-rc.d");
     let resolver = root.join("etc/resolv.conf");
@@ -163,7 +168,7 @@ fn install(root: &Path, packages: &[&str]) -> Result<(), Error> {
     let (pypi, debian): (Vec<&str>, Vec<&str>) = packages.iter().partition(|package| package.contains("=="));
     let wheels = root.join("wheels");
     if !pypi.is_empty() {
-        // From here, since the new root may not know the way there.
+        // Download outside the chroot, which may not be configured to reach the index.
         let to = wheels.to_string_lossy();
         let words = ["-m", "pip", "download", "-q", "--no-deps", "-d", &to];
         call("python3", &words.into_iter().chain(pypi.iter().copied()).collect::<Vec<_>>())?;
@@ -182,7 +187,7 @@ fn install(root: &Path, packages: &[&str]) -> Result<(), Error> {
         "sh",
         &["-c", "rm -rf \"$1\"/wheels \"$1\"/var/lib/apt/lists/* \"$1\"/var/cache/apt/archives/*.deb", "clean", &root.to_string_lossy()],
     )?;
-    // Its cache is about lists that are gone.
+    // Rebuild apt's cache, which refers to the lists that were just removed.
     call("chroot", &[&root.to_string_lossy(), "apt-get", "-q", "check"])?;
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! One machine: its overlay, its boot, its end.
+//! A single machine: its overlay, boot and teardown.
 
 use super::{Error, call, io};
 use std::path::{Path, PathBuf};
@@ -33,7 +33,7 @@ impl Machine {
         self.index
     }
 
-    /// Its name in inventories and its host name.
+    /// Its inventory name and hostname.
     pub(super) fn node(&self) -> &str {
         &self.node
     }
@@ -42,12 +42,12 @@ impl Machine {
         &self.root
     }
 
-    /// Its name among all machines; short, because network interfaces are named after it.
+    /// Its system-wide name, kept short because network interfaces are named after it.
     fn name(&self) -> String {
         format!("e{}-{}", self.set, self.index)
     }
 
-    /// This machine's end of its network cable.
+    /// The name of the outer end of its veth pair.
     pub(super) fn cable(&self) -> String {
         format!("vb-{}", self.name())
     }
@@ -81,7 +81,7 @@ impl Machine {
         Ok(())
     }
 
-    /// Writes what tells this host from the others.
+    /// Writes the files that are unique to this host.
     fn write_identity(&self, count: usize) -> Result<(), Error> {
         let write = |name: &str, text: String| {
             let path = self.root.join(name);
@@ -103,12 +103,12 @@ impl Machine {
         write("etc/machine-id", id.replace('-', ""))
     }
 
-    /// Waits until the host answers that it has booted.
+    /// Waits until the host reports that it has booted.
     pub(super) fn wait(&self, ask: impl Fn() -> std::io::Result<Output>) -> Result<(), Error> {
         let end = Instant::now() + Duration::from_secs(BOOT_SECONDS);
         while Instant::now() < end {
             let said = ask().map_err(io(Path::new("ssh")))?.stdout;
-            // A unit that cannot work in a container leaves a host `degraded`, and booted.
+            // A unit that cannot run in a container leaves the host `degraded` but booted.
             if said.starts_with(b"running") || said.starts_with(b"degraded") {
                 return Ok(());
             }
@@ -121,7 +121,7 @@ impl Machine {
         Err(Error::Boot { name: self.name(), seconds: BOOT_SECONDS, console })
     }
 
-    /// How long processors worked for it since it was made.
+    /// The machine's CPU time since it was created.
     pub(super) fn worked(&self) -> Duration {
         accounts().map_or(Duration::ZERO, |accounts| worked(&accounts.join(self.name())))
     }
@@ -136,7 +136,7 @@ impl Machine {
     }
 }
 
-/// Where cgroups count the time of processors, if anywhere.
+/// Returns the cgroup directory that accounts for CPU time, if there is one.
 pub(super) fn accounts() -> Option<PathBuf> {
     let mounts = std::fs::read_to_string("/proc/mounts").unwrap_or_default();
     let rows: Vec<Vec<&str>> = mounts.lines().map(|row| row.split(' ').collect()).collect();
@@ -146,7 +146,7 @@ pub(super) fn accounts() -> Option<PathBuf> {
     of("cgroup", "cpuacct").or_else(|| of("cgroup2", "rw")).map(|row| Path::new(row[1]).join("engine-tests"))
 }
 
-/// How long processors worked for a cgroup and those below it.
+/// Returns the CPU time of a cgroup and its descendants.
 pub(super) fn worked(group: &Path) -> Duration {
     let read = |name: &str| std::fs::read_to_string(group.join(name));
     if let Some(nanoseconds) = read("cpuacct.usage").ok().and_then(|text| text.trim().parse().ok()) {
@@ -156,7 +156,7 @@ pub(super) fn worked(group: &Path) -> Duration {
     read("cpu.stat").ok().and_then(line).map_or(Duration::ZERO, Duration::from_micros)
 }
 
-/// A cgroup and those below it, the deepest first.
+/// Lists a cgroup and its descendants, deepest first.
 fn below(group: &Path) -> Vec<PathBuf> {
     let children = std::fs::read_dir(group).into_iter().flatten().flatten().filter(|e| e.file_type().is_ok_and(|t| t.is_dir()));
     let mut all: Vec<PathBuf> = children.flat_map(|e| below(&e.path())).collect();
@@ -164,7 +164,7 @@ fn below(group: &Path) -> Vec<PathBuf> {
     all
 }
 
-/// Ends machines at once, as by pulling their plugs, and removes their trees.
+/// Kills machines without a clean shutdown and removes their file systems.
 pub(super) fn remove_all(machines: &[Machine]) -> Result<(), Error> {
     let groups: Vec<PathBuf> = machines.iter().flat_map(Machine::cgroups).collect();
     let end = Instant::now() + Duration::from_secs(20);
@@ -180,12 +180,12 @@ pub(super) fn remove_all(machines: &[Machine]) -> Result<(), Error> {
         if Instant::now() > end {
             return Err(Error::Failed { doing: "ending test hosts".into(), words: format!("processes {} stay", pids.join(" ")) });
         }
-        // One that is gone by now makes kill complain; the next look decides.
+        // `kill` fails for a process that has already exited; the next iteration checks again.
         let _ = Command::new("kill").arg("-KILL").args(&pids).stderr(Stdio::null()).status();
         std::thread::sleep(Duration::from_millis(50));
     }
     for group in groups.iter().flat_map(|g| below(g)) {
-        // An empty cgroup that is still busy for a moment is taken over by the next machine of this name.
+        // If an empty cgroup is briefly still busy, the next machine with this name reuses it.
         let _ = std::fs::remove_dir(group);
     }
     for machine in machines {
@@ -195,7 +195,7 @@ pub(super) fn remove_all(machines: &[Machine]) -> Result<(), Error> {
             call("umount", &["-l", &root])?;
         }
         if Path::new("/sys/class/net").join(machine.cable()).exists() {
-            // It goes with its other end, which may happen right now.
+            // The interface disappears with its peer, which may happen at any moment.
             let _ = call("ip", &["link", "delete", &machine.cable()]);
         }
         if machine.folder.exists() {

@@ -1,7 +1,9 @@
-//! Real test hosts: systemd-nspawn machines with systemd and sshd, without Python, each an overlay over one Debian image.
+//! Real test hosts: systemd-nspawn machines with systemd and sshd but no Python, each an overlay on
+//! one Debian image.
 //!
-//! A set of hosts has a number of its own, and from it its names, bridge and network, so that suites run side by side. The
-//! number is held by a file lock: when a run is killed, the next one that takes its number first removes what is left.
+//! Each set of hosts has a number that determines its names, bridge and network, so that suites can
+//! run in parallel. A file lock reserves the number. If a run is killed, the next run to take its
+//! number first removes the leftovers.
 
 mod image;
 mod machine;
@@ -21,7 +23,8 @@ pub use sites::Sites;
 /// How many sets of hosts may exist at once.
 const SETS: u8 = 16;
 
-/// Docker, GlusterFS, PostgreSQL and Vagrant, and what images for tests are made of: one layer for all cases that need any of them.
+/// Docker, GlusterFS, PostgreSQL, Vagrant and the ingredients of test images, as one layer shared
+/// by all tests that need any of them.
 pub const SERVICES: [&str; 10] = [
     "docker.io",
     "glusterfs-server",
@@ -35,42 +38,42 @@ pub const SERVICES: [&str; 10] = [
     "vagrant",
 ];
 
-/// Why there are no test hosts.
+/// An error while setting up test hosts.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// nspawn, overlays and bridges are root's.
+    /// nspawn, overlays and bridges require root.
     #[error("test hosts need root; as another user set ENGINE_TESTS=local to run only the cases without them")]
     NotRoot,
     /// A program is missing.
     #[error("test hosts need `{0}`: apt-get install systemd-container mmdebstrap openssh-client iproute2 mount")]
     Missing(&'static str),
-    /// A program failed; its words.
+    /// A command failed.
     #[error("{doing}: {words}")]
     Failed {
-        /// What was tried.
+        /// The operation that was attempted.
         doing: String,
-        /// What the program wrote.
+        /// The command's output.
         words: String,
     },
-    /// The system said no.
+    /// An I/O error.
     #[error("{path}: {cause}")]
     Io {
-        /// Where.
+        /// The affected path.
         path: PathBuf,
-        /// The system's words.
+        /// The underlying error.
         cause: std::io::Error,
     },
-    /// All sets are taken.
+    /// All sets are in use.
     #[error("all {SETS} sets of test hosts are in use; `cargo run -p tests --bin hosts -- down` removes those kept by hand")]
     Full,
     /// A host did not boot in time.
     #[error("{name} did not boot within {seconds} seconds; the end of its console:\n{console}")]
     Boot {
-        /// Its machine name.
+        /// The machine's name.
         name: String,
-        /// How long was waited.
+        /// The timeout.
         seconds: u64,
-        /// Its last lines.
+        /// The last lines of its console.
         console: String,
     },
 }
@@ -79,7 +82,7 @@ fn io(path: &Path) -> impl FnOnce(std::io::Error) -> Error + '_ {
     |cause| Error::Io { path: path.to_owned(), cause }
 }
 
-/// Runs a program to its end; its standard output.
+/// Runs a program to completion and returns its stdout.
 fn call(program: &'static str, args: &[&str]) -> Result<String, Error> {
     let output = Command::new(program).args(args).stdin(Stdio::null()).output().map_err(|cause| match cause.kind() {
         std::io::ErrorKind::NotFound => Error::Missing(program),
@@ -92,56 +95,59 @@ fn call(program: &'static str, args: &[&str]) -> Result<String, Error> {
     Err(Error::Failed { doing: format!("{program} {}", args.join(" ")), words: words.trim_end().to_owned() })
 }
 
-/// Where images, layers and running sets live: `$ENGINE_TEST_CACHE`, else `/var/cache/engine-tests`.
+/// The directory for images, layers and running sets: `$ENGINE_TEST_CACHE`, or
+/// `/var/cache/engine-tests` by default.
 pub fn cache() -> PathBuf {
     std::env::var_os("ENGINE_TEST_CACHE").map_or_else(|| PathBuf::from("/var/cache/engine-tests"), PathBuf::from)
 }
 
-/// A set's number, held while this exists.
-struct Number {
+/// A set's number, reserved until this value is dropped.
+struct SetNumber {
     number: u8,
     folder: PathBuf,
     _lock: File,
 }
 
-impl Number {
-    /// Takes this number unless another process holds it.
-    fn take(number: u8) -> Result<Option<Number>, Error> {
+impl SetNumber {
+    /// Reserves this number unless another process holds it.
+    fn take(number: u8) -> Result<Option<SetNumber>, Error> {
         let run = cache().join("run");
         std::fs::create_dir_all(&run).map_err(io(&run))?;
         let path = run.join(format!("{number}.lock"));
         let lock = File::create(&path).map_err(io(&path))?;
         match lock.try_lock() {
-            Ok(()) => Ok(Some(Number { number, folder: run.join(number.to_string()), _lock: lock })),
+            Ok(()) => Ok(Some(SetNumber { number, folder: run.join(number.to_string()), _lock: lock })),
             Err(TryLockError::WouldBlock) => Ok(None),
             Err(TryLockError::Error(cause)) => Err(Error::Io { path, cause }),
         }
     }
 
-    /// The mark that says whose hosts are to stay although no process holds them.
+    /// The marker file that keeps the hosts running without an owning process. It names the
+    /// checkout that kept them.
     fn mark(&self) -> PathBuf {
         self.folder.join("kept")
     }
 
-    /// Whether its hosts are to stay although no process holds it.
+    /// Whether the hosts are kept running without an owning process.
     fn kept(&self) -> bool {
         self.mark().exists()
     }
 
-    /// Whether these hosts belong to another cache: names of bridges and machines are those of the whole system.
+    /// Whether the number is in use by another cache directory. Bridge and machine names are
+    /// system-wide.
     fn is_of_another_cache(&self) -> bool {
         !self.folder.exists() && Path::new("/sys/class/net").join(self.bridge()).exists()
     }
 
-    /// Whether they were kept from this checkout, so that it does not touch what another one keeps.
+    /// Whether this checkout kept the hosts. Hosts kept by other checkouts must be left alone.
     fn kept_here(&self) -> bool {
         std::fs::read_to_string(self.mark()).is_ok_and(|by| Path::new(&by) == repository())
     }
 
-    /// The lowest free one, cleared of what a killed run left.
-    fn free() -> Result<Number, Error> {
+    /// Reserves the lowest free number and removes anything that a killed run left behind.
+    fn free() -> Result<SetNumber, Error> {
         for number in 0..SETS {
-            if let Some(number) = Number::take(number)?.filter(|n| !n.kept() && !n.is_of_another_cache()) {
+            if let Some(number) = SetNumber::take(number)?.filter(|n| !n.kept() && !n.is_of_another_cache()) {
                 number.clear()?;
                 std::fs::create_dir_all(&number.folder).map_err(io(&number.folder))?;
                 return Ok(number);
@@ -150,10 +156,10 @@ impl Number {
         Err(Error::Full)
     }
 
-    /// The sets kept by hand from this checkout.
-    fn all_kept() -> Result<Vec<Number>, Error> {
-        let taken: Result<Vec<_>, _> = (0..SETS).map(Number::take).collect();
-        Ok(taken?.into_iter().flatten().filter(Number::kept_here).collect())
+    /// Returns the sets that were kept manually from this checkout.
+    fn all_kept() -> Result<Vec<SetNumber>, Error> {
+        let taken: Result<Vec<_>, _> = (0..SETS).map(SetNumber::take).collect();
+        Ok(taken?.into_iter().flatten().filter(SetNumber::kept_here).collect())
     }
 
     fn bridge(&self) -> String {
@@ -164,7 +170,7 @@ impl Number {
         Machine::new(self.number, index, &self.folder, lower)
     }
 
-    /// Removes every host, the bridge and the folder.
+    /// Removes every host, the bridge and the set's directory.
     fn clear(&self) -> Result<(), Error> {
         if self.folder.exists() {
             let entries = std::fs::read_dir(&self.folder).map_err(io(&self.folder))?;
@@ -182,44 +188,48 @@ impl Number {
     }
 }
 
-/// Some running test hosts, `node-0` to `node-N`; removed when dropped.
+/// Running test hosts, `node-0` to `node-N`, which are removed on drop.
 ///
-/// On each: `root` and `ubuntu` (sudo without password) and `carol` (sudo with [`CAROLS_PASSWORD`]), all entered with [`Hosts::key`].
+/// Each has the users `root`, `ubuntu` (passwordless sudo) and `carol` (sudo with
+/// [`CAROLS_PASSWORD`]), all of which accept [`Hosts::key`].
 pub struct Hosts {
-    number: Number,
+    number: SetNumber,
     machines: Vec<Machine>,
     keep: bool,
 }
 
 impl Hosts {
-    /// Boots so many hosts.
+    /// Boots `count` hosts.
     ///
     /// # Errors
-    /// Without root or the programs needed, when the image cannot be made, and when a host does not boot.
+    /// If the caller is not root, a required program is missing, the image cannot be built or a
+    /// host does not boot.
     pub fn start(count: usize) -> Result<Hosts, Error> {
         Hosts::start_with(count, &[])
     }
 
-    /// Boots so many hosts on which these Debian packages are installed too.
+    /// Boots `count` hosts with these additional Debian packages.
     ///
     /// # Errors
-    /// As [`Hosts::start`].
+    /// See [`Hosts::start`].
     pub fn start_with(count: usize, packages: &[&str]) -> Result<Hosts, Error> {
         Hosts::start_with_sets(count, &[packages])
     }
 
-    /// The same with several sets of packages, those before it being shared by hosts that have others besides.
+    /// Boots hosts with several package sets. Each set is a layer, so earlier sets are shared with
+    /// hosts whose later sets differ.
     ///
     /// # Errors
-    /// As [`Hosts::start`].
+    /// See [`Hosts::start`].
     pub fn start_with_sets(count: usize, packages: &[&[&str]]) -> Result<Hosts, Error> {
         Hosts::start_with_files(count, packages, None)
     }
 
-    /// The same with what a folder holds on top of each tree, also after a reset. Nothing is copied, and the folder is never written to.
+    /// Like [`Hosts::start_with_sets`], with the directory `files` overlaid on each host's file
+    /// system, even after a reset. The directory is neither copied nor modified.
     ///
     /// # Errors
-    /// As [`Hosts::start`].
+    /// See [`Hosts::start`].
     pub fn start_with_files(count: usize, packages: &[&[&str]], files: Option<&Path>) -> Result<Hosts, Error> {
         if call("id", &["-u"])?.trim() != "0" {
             return Err(Error::NotRoot);
@@ -229,7 +239,7 @@ impl Hosts {
         }
         let image = image::lower(packages)?;
         let lower = files.map_or_else(|| image.clone(), |files| format!("{}:{image}", files.display()));
-        let number = Number::free()?;
+        let number = SetNumber::free()?;
         let bridge = number.bridge();
         call("ip", &["link", "add", &bridge, "type", "bridge"])?;
         call("ip", &["address", "add", &format!("{}/24", machine::gateway(number.number)), "dev", &bridge])?;
@@ -241,10 +251,11 @@ impl Hosts {
         Ok(hosts)
     }
 
-    /// The hosts for a case that needs them; `None` where `ENGINE_TESTS=local` says to leave such cases out.
+    /// Boots the hosts for a test. Returns `None` if `ENGINE_TESTS=local` is set to skip such
+    /// tests.
     ///
     /// # Panics
-    /// When they cannot be started: a case that did not run must not look as if it passed.
+    /// If the hosts cannot be started, because a test that did not run must not appear to pass.
     pub fn for_case(count: usize, packages: &[&str]) -> Option<Hosts> {
         if std::env::var_os("ENGINE_TESTS").is_some_and(|v| v == "local") {
             eprintln!("not run: ENGINE_TESTS=local leaves out cases on real hosts");
@@ -260,23 +271,23 @@ impl Hosts {
         for machine in machines {
             machine.start(self.machines.len(), &self.number.bridge())?;
         }
-        // Those that had this number before may have ended while they were in two.
+        // The previous user of this number may have exited while its hosts were partitioned.
         self.unite();
         machines.iter().try_for_each(|machine| machine.wait(|| self.run(machine.index(), "systemctl is-system-running --wait")))
     }
 
-    /// Gives every host a fresh tree and boots it again.
+    /// Gives every host a fresh file system and boots it again.
     ///
     /// # Errors
-    /// When a host does not boot.
+    /// If a host does not boot.
     pub fn reset(&self) -> Result<(), Error> {
         self.renew(&self.machines)
     }
 
-    /// Ends a host at once, and boots a new one with its name and address.
+    /// Kills a host and boots a new one with the same name and address.
     ///
     /// # Errors
-    /// When it does not boot.
+    /// If the new host does not boot.
     pub fn replace(&self, index: usize) -> Result<(), Error> {
         self.renew(&self.machines[index..=index])
     }
@@ -289,10 +300,10 @@ impl Hosts {
         self.boot(machines)
     }
 
-    /// Leaves the hosts running after this process; `Hosts::remove_kept` removes them.
+    /// Leaves the hosts running after this process exits. `Hosts::remove_kept` removes them.
     ///
     /// # Errors
-    /// When the mark cannot be written.
+    /// If the marker file cannot be written.
     pub fn keep(mut self) -> Result<PathBuf, Error> {
         let mark = self.number.mark();
         std::fs::write(&mark, repository().to_string_lossy().as_bytes()).map_err(io(&mark))?;
@@ -300,35 +311,36 @@ impl Hosts {
         Ok(self.number.folder.clone())
     }
 
-    /// Removes all hosts that were kept from this checkout; how many sets there were.
+    /// Removes all hosts that were kept from this checkout, and returns the number of sets.
     ///
     /// # Errors
-    /// When one cannot be removed.
+    /// If a set cannot be removed.
     pub fn remove_kept() -> Result<usize, Error> {
-        let kept = Number::all_kept()?;
-        kept.iter().try_for_each(Number::clear)?;
+        let kept = SetNumber::all_kept()?;
+        kept.iter().try_for_each(SetNumber::clear)?;
         Ok(kept.len())
     }
 
-    /// The folders of the sets that were kept; each holds `ssh_config` and `inventory.yaml`.
+    /// Returns the directories of the kept sets. Each contains `ssh_config` and `inventory.yaml`.
     ///
     /// # Errors
-    /// When the sets cannot be listed.
+    /// If the sets cannot be listed.
     pub fn kept() -> Result<Vec<PathBuf>, Error> {
-        Ok(Number::all_kept()?.into_iter().map(|n| n.folder).collect())
+        Ok(SetNumber::all_kept()?.into_iter().map(|n| n.folder).collect())
     }
 
-    /// How long processors have worked for the hosts, and for what runs by [`Hosts::counted`].
+    /// The total CPU time of the hosts and of commands started with [`Hosts::counted`].
     pub fn worked(&self) -> Duration {
         self.machines.iter().map(Machine::worked).sum::<Duration>() + self.worked_outside()
     }
 
-    /// How long they have worked for what runs by [`Hosts::counted`] alone.
+    /// The CPU time of only the commands started with [`Hosts::counted`].
     pub fn worked_outside(&self) -> Duration {
         self.accounts().map_or(Duration::ZERO, |group| machine::worked(&group))
     }
 
-    /// A program whose work, and that of all it starts, [`Hosts::worked`] counts too.
+    /// Builds a command whose CPU time, including its descendants', is counted by
+    /// [`Hosts::worked`].
     pub fn counted(&self, program: &str) -> Command {
         let Some(group) = self.accounts().filter(|group| std::fs::create_dir_all(group).is_ok()) else { return Command::new(program) };
         let mut command = Command::new("sh");
@@ -340,7 +352,7 @@ impl Hosts {
         Some(machine::accounts()?.join(format!("e{}", self.number.number)))
     }
 
-    /// How many hosts there are.
+    /// The number of hosts.
     pub fn count(&self) -> usize {
         self.machines.len()
     }
@@ -355,50 +367,53 @@ impl Hosts {
         machine::gateway(self.number.number)
     }
 
-    /// A host's tree, as this machine sees it.
+    /// The path of a host's root directory on this machine.
     pub fn root(&self, index: usize) -> &Path {
         self.machines[index].root()
     }
 
-    /// A folder for a case's own files, removed with the hosts.
+    /// A directory for the test's own files, removed with the hosts.
     pub fn folder(&self) -> &Path {
         &self.number.folder
     }
 
-    /// The private key that opens every user.
+    /// The private key that is authorized for every user.
     pub fn key(&self) -> PathBuf {
         image::key()
     }
 
-    /// The file with the hosts' keys.
+    /// The `known_hosts` file with the hosts' keys.
     pub fn known_hosts(&self) -> PathBuf {
         self.number.folder.join("known_hosts")
     }
 
-    /// A configuration for ssh in which the hosts stand by name, entered as root.
+    /// An ssh configuration that lists the hosts by name and logs in as root.
     pub fn ssh_config(&self) -> PathBuf {
         self.number.folder.join("ssh_config")
     }
 
-    /// Runs a shell line on a host with the Debian that all hosts are made of, and these packages, as an archive on its standard input.
+    /// Runs a shell command on a host, with a tar archive of the Debian base image plus these
+    /// packages on its stdin.
     ///
     /// # Errors
-    /// When the packages cannot be had, and when the line fails.
+    /// If the packages are unavailable or the command fails.
     pub fn feed_image(&self, index: usize, packages: &[&str], line: &str) -> Result<String, Error> {
-        // From the network of hosts, no packages can be had.
+        // The hosts' network cannot reach any package mirror.
         let script = "
             tree=$1
             case $1 in *:*) tree=/mnt && mount -t overlay overlay -o \"ro,lowerdir=$1\" /mnt || exit ;; esac
             tar -C $tree --exclude=./proc/* --exclude=./sys/* --exclude=./dev/* --exclude=./etc/apt/sources.list -c . | ssh -F \"$2\" \"$3\" \"$4\"";
         let (lower, config, node) = (image::lower(&[packages])?, self.ssh_config(), self.machines[index].node());
-        // What is mounted there goes with it.
+        // A private mount namespace makes the mount disappear with the script.
         call("unshare", &["--mount", "sh", "-c", script, "feed", &lower, &config.to_string_lossy(), node, line])
     }
 
-    /// The fewest of the first so many hosts that took connections at a port at any time while something was done; how often was looked.
+    /// Polls `port` on the first `count` hosts while `work` runs. Returns the lowest number of
+    /// hosts that accepted connections, and the number of polls.
     pub fn answering_while(&self, count: usize, port: u16, work: impl FnOnce() + Send) -> (usize, usize) {
         let addresses: Vec<SocketAddr> = (0..count).filter_map(|index| format!("{}:{port}", self.address(index)).parse().ok()).collect();
-        // Who is busy answers late; who does not listen refuses at once.
+        // The timeout is long because a busy host responds late, whereas a closed port refuses
+        // immediately.
         let answers = |address: &&SocketAddr| TcpStream::connect_timeout(address, Duration::from_secs(10)).is_ok();
         let (mut least, mut looks) = (count, 0);
         std::thread::scope(|scope| {
@@ -412,33 +427,33 @@ impl Hosts {
         (least, looks)
     }
 
-    /// Cuts a host's network cable.
+    /// Takes a host's network link down.
     ///
     /// # Errors
-    /// When it has none.
+    /// If the interface does not exist.
     pub fn unplug(&self, index: usize) -> Result<(), Error> {
         call("ip", &["link", "set", &self.machines[index].cable(), "down"]).map(|_| ())
     }
 
-    /// Mends a host's network cable.
+    /// Brings a host's network link back up.
     ///
     /// # Errors
-    /// When it has none.
+    /// If the interface does not exist.
     pub fn plug(&self, index: usize) -> Result<(), Error> {
         call("ip", &["link", "set", &self.machines[index].cable(), "up"]).map(|_| ())
     }
 
-    /// Runs a shell line on a host as root.
+    /// Runs a shell command on a host as root.
     pub fn run(&self, index: usize, line: &str) -> std::io::Result<Output> {
         let mut ssh = Command::new("ssh");
         ssh.arg("-F").arg(self.ssh_config()).arg(self.machines[index].node()).arg("--").arg(line);
         ssh.stdin(Stdio::null()).output()
     }
 
-    /// What a shell line prints on a host, run as root.
+    /// Runs a shell command on a host as root and returns its stdout.
     ///
     /// # Panics
-    /// When it fails.
+    /// If the command fails.
     pub fn sh(&self, index: usize, line: &str) -> String {
         match self.run(index, line) {
             Ok(output) if output.status.success() => String::from_utf8_lossy(&output.stdout).into_owned(),
@@ -447,12 +462,13 @@ impl Hosts {
         }
     }
 
-    /// Takes Debian's own packages out of apt's sight on a host that needs none: reading their lists takes apt a second each time.
+    /// Removes Debian's package sources from a host that does not need them, because apt takes a
+    /// second to read their lists each time.
     pub fn forget_debian(&self, index: usize) {
         self.sh(index, "rm -f /etc/apt/sources.list /var/lib/apt/lists/*_dists_*");
     }
 
-    /// An inventory of these hosts, entered as this user.
+    /// Returns an inventory of these hosts that logs in as `user`.
     pub fn inventory(&self, user: &str) -> String {
         let mut text = format!(
             "all:\n  vars:\n    ansible_user: {user}\n    ansible_ssh_private_key_file: {}\n    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:\n",

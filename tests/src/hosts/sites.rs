@@ -1,16 +1,17 @@
-//! Hosts in two networks with a packet filter between them, of which they know nothing themselves.
+//! Partitions hosts into two networks with a packet filter that is invisible to the hosts
+//! themselves.
 
 use super::{Error, Hosts, call, io};
 
-/// Two networks, one again when this goes.
+/// A network partition, removed on drop.
 pub struct Sites<'a>(&'a Hosts);
 
 impl Hosts {
-    /// Parts the hosts: the first `count` are in one network, all others in another. Between them only these ports are open, and this machine
-    /// gets to none by ssh but over connections that it has.
+    /// Puts the first `count` hosts in one network and the rest in another. Only the `open` ports
+    /// are reachable between the two, and this machine cannot open new ssh connections to either.
     ///
     /// # Errors
-    /// When there can be no filter.
+    /// If the filter cannot be installed.
     pub fn part(&self, count: usize, open: &str) -> Result<Sites<'_>, Error> {
         let list = |from: usize, to: usize| (from..to).map(|index| self.address(index)).collect::<Vec<_>>().join(", ");
         let (one, other) = (list(0, count), list(count, self.count()));
@@ -24,16 +25,17 @@ impl Hosts {
             refuse(&one, &other),
             refuse(&other, &one)
         );
-        // As the host's `nft` finds it: the file lies below what the host has mounted there.
+        // `nft` runs chrooted in the host's tree and finds the file there. Inside the running host,
+        // the `/run` mount hides it.
         let file = self.root(0).join("run/parted");
         std::fs::write(&file, rules).map_err(io(&file))?;
         self.nft(&["-f", "/run/parted"])?;
         Ok(Sites(self))
     }
 
-    /// Has all of them be in one network again.
+    /// Removes the partition.
     pub(super) fn unite(&self) {
-        // Mostly they are.
+        // This usually fails because there is no partition.
         let _ = self.nft(&["delete", "table", "bridge", &self.table()]);
     }
 
@@ -41,7 +43,7 @@ impl Hosts {
         format!("parted-{}", self.number.number)
     }
 
-    /// Runs a host's `nft` for this machine's own network.
+    /// Runs a host's `nft` binary in this machine's network namespace.
     fn nft(&self, args: &[&str]) -> Result<(), Error> {
         call("chroot", &[&[&*self.root(0).to_string_lossy(), "/usr/sbin/nft"], args].concat()).map(drop)
     }

@@ -1,4 +1,4 @@
-//! Just enough HTTP for what stand-ins answer: one request a connection, JSON back.
+//! A minimal HTTP server for stand-ins: one request per connection, with JSON responses.
 
 use serde_json::Value;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -7,31 +7,31 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-/// The longest request, with its head.
-const LONGEST: u64 = 1 << 20;
+/// The maximum size of a request, including headers.
+const MAX_REQUEST_BYTES: u64 = 1 << 20;
 
-/// What a client asks.
+/// An HTTP request.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Request {
     /// `GET`, `POST`, …
     pub method: String,
-    /// Its path, without what follows `?`.
+    /// The path, without the query string.
     pub path: String,
-    /// What follows `?`, as it was sent.
+    /// The query string, not decoded.
     pub query: String,
-    /// The kind of what it sent, `application/json`, ….
+    /// The content type, such as `application/json`.
     pub media: String,
-    /// What it sent.
+    /// The request body.
     pub body: Vec<u8>,
 }
 
-/// Answers requests for ever, each with a status and a document.
+/// Serves requests forever. `answer` returns the status and the JSON body.
 pub fn serve(listener: &TcpListener, answer: impl Fn(&Request) -> (u16, Value) + Send + Sync + 'static) {
     let answer = Arc::new(answer);
     for stream in listener.incoming().flatten() {
         let answer = Arc::clone(&answer);
         thread::spawn(move || {
-            // A client that goes away in the middle of its answer is its own business.
+            // Ignore errors from clients that disconnect early.
             let _ = handle(stream, &*answer);
         });
     }
@@ -51,7 +51,7 @@ fn handle(mut stream: TcpStream, answer: &dyn Fn(&Request) -> (u16, Value)) -> s
 }
 
 fn read(stream: &TcpStream) -> std::io::Result<Request> {
-    let mut reader = BufReader::new(stream.try_clone()?).take(LONGEST);
+    let mut reader = BufReader::new(stream.try_clone()?).take(MAX_REQUEST_BYTES);
     let mut first = String::new();
     reader.read_line(&mut first)?;
     let (mut length, mut media, mut header) = (0, String::new(), String::new());

@@ -1,6 +1,7 @@
-//! What the stand-ins share: connections between nodes, and what they answer over HTTP.
+//! Code shared by the stand-ins: peer connections and an HTTP server.
 //!
-//! A stand-in is a small program that does, towards others, what a system does whose own program cannot be had.
+//! A stand-in is a small program that imitates the external behaviour of a system whose real
+//! program is not available to the tests.
 
 pub mod http;
 pub mod links;

@@ -1,7 +1,8 @@
-//! Connections between the nodes of a stand-in: each end proves who it is, and misses the other when it goes.
+//! Authenticated connections between the nodes of a stand-in, with detection of dead peers.
 //!
-//! Both ends send a random challenge, then their proof of the other's challenge, each as one line of JSON. From then on each
-//! sends an empty line now and then; a connection that stays silent is dead.
+//! Both ends send a random challenge and then their proof for the other's challenge, each as one
+//! line of JSON. After that, each sends an empty line as a heartbeat, and a silent connection is
+//! considered dead.
 
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -11,33 +12,33 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-const BEAT: Duration = Duration::from_millis(500);
-const SILENCE: Duration = Duration::from_secs(3);
-const LONGEST_LINE: u64 = 4096;
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
+const PEER_TIMEOUT: Duration = Duration::from_secs(3);
+const MAX_LINE_BYTES: u64 = 4096;
 
-/// Who a node is, and how it knows others.
+/// How a node authenticates itself and its peers.
 pub trait Identity: Send + Sync + 'static {
-    /// What answers a challenge.
+    /// Returns the response to a challenge.
     fn proof(&self, challenge: &str) -> Value;
 
-    /// The id of who made this proof of this challenge.
+    /// Verifies a proof for this challenge and returns the peer's ID.
     ///
     /// # Errors
-    /// Why it proves nothing.
+    /// If the proof is invalid.
     fn check(&self, proof: &Value, challenge: &str) -> Result<String, String>;
 }
 
-/// A node's live connections by peer id: those it dialed, those it accepted.
+/// A node's live outgoing and incoming connections, by peer ID.
 pub struct Links<I> {
     identity: I,
     dialed: Mutex<BTreeMap<String, usize>>,
     accepted: Mutex<BTreeMap<String, usize>>,
 }
 
-/// So many random bytes from the kernel.
+/// Returns `N` random bytes from the kernel.
 ///
 /// # Errors
-/// A kernel that has none.
+/// If `/dev/urandom` cannot be read.
 pub fn random<const N: usize>() -> std::io::Result<[u8; N]> {
     let mut bytes = [0; N];
     std::fs::File::open("/dev/urandom")?.read_exact(&mut bytes)?;
@@ -49,23 +50,23 @@ pub fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|b| format!("{b:02x}")).collect()
 }
 
-/// What a mutex guards, also when a thread died with it.
+/// Locks a mutex, ignoring poisoning.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl<I: Identity> Links<I> {
-    /// None yet.
+    /// Creates a node without connections.
     pub fn new(identity: I) -> Links<I> {
         Links { identity, dialed: Mutex::default(), accepted: Mutex::default() }
     }
 
-    /// Who this node is.
+    /// This node's identity.
     pub fn identity(&self) -> &I {
         &self.identity
     }
 
-    /// Accepts for ever.
+    /// Accepts connections forever.
     pub fn accept(self: &Arc<Self>, listener: &TcpListener) {
         for stream in listener.incoming().flatten() {
             let links = Arc::clone(self);
@@ -77,7 +78,7 @@ impl<I: Identity> Links<I> {
         }
     }
 
-    /// Stays connected to a peer, for as long as it is one.
+    /// Stays connected to a peer for as long as `is_peer` returns true.
     pub fn keep_dialing(&self, address: &str, id: &str, is_peer: impl Fn() -> bool) {
         let mut said = String::new();
         while is_peer() {
@@ -87,17 +88,17 @@ impl<I: Identity> Links<I> {
                 println!("peer {id} at {address}: {why}");
                 said = why;
             }
-            thread::sleep(BEAT);
+            thread::sleep(HEARTBEAT_INTERVAL);
         }
     }
 
-    /// Proves this node to the other end, checks the other end, and stays until the connection ends.
+    /// Performs mutual authentication, then blocks until the connection ends.
     ///
     /// # Errors
-    /// Why the other end is no peer, or how the connection ended.
+    /// If the other end is not a valid peer or the connection fails.
     pub fn converse(&self, stream: TcpStream, expected: Option<&str>) -> Result<(), String> {
         let words = |e: std::io::Error| e.to_string();
-        stream.set_read_timeout(Some(SILENCE)).map_err(words)?;
+        stream.set_read_timeout(Some(PEER_TIMEOUT)).map_err(words)?;
         let mut writer = stream.try_clone().map_err(words)?;
         let mut reader = BufReader::new(stream);
         let challenge = hex(&random::<32>().map_err(words)?);
@@ -112,11 +113,11 @@ impl<I: Identity> Links<I> {
         let connections = if expected.is_some() { &self.dialed } else { &self.accepted };
         let _live = Live::enter(connections, &id);
         let beat = writer.try_clone().map_err(words)?;
-        thread::spawn(move || beats(beat));
+        thread::spawn(move || send_heartbeats(beat));
         let mut line = Vec::new();
         loop {
             line.clear();
-            match reader.by_ref().take(LONGEST_LINE).read_until(b'\n', &mut line) {
+            match reader.by_ref().take(MAX_LINE_BYTES).read_until(b'\n', &mut line) {
                 Ok(0) => return Ok(()),
                 Ok(_) => {}
                 Err(e) => {
@@ -127,12 +128,12 @@ impl<I: Identity> Links<I> {
         }
     }
 
-    /// Ids of the peers this node dialed and is connected to.
+    /// Returns the IDs of the peers with a live outgoing connection.
     pub fn reached(&self) -> Vec<String> {
         lock(&self.dialed).keys().cloned().collect()
     }
 
-    /// Ids of all peers connected now, in whichever direction.
+    /// Returns the IDs of all connected peers, in either direction.
     pub fn connected(&self) -> Vec<String> {
         let mut all = self.reached();
         all.extend(lock(&self.accepted).keys().cloned());
@@ -142,7 +143,7 @@ impl<I: Identity> Links<I> {
     }
 }
 
-/// One live connection, counted while it exists.
+/// A guard that counts one live connection until it is dropped.
 struct Live<'a>(&'a Mutex<BTreeMap<String, usize>>, String);
 
 impl<'a> Live<'a> {
@@ -164,18 +165,18 @@ impl Drop for Live<'_> {
     }
 }
 
-/// A connection to `HOST:PORT`.
+/// Connects to `HOST:PORT`.
 ///
 /// # Errors
-/// The system's words.
+/// If the address does not resolve or the connection fails.
 pub fn dial(address: &str) -> Result<TcpStream, String> {
     let found = address.to_socket_addrs().map_err(|e| e.to_string())?.next().ok_or("no such address")?;
-    TcpStream::connect_timeout(&found, SILENCE).map_err(|e| e.to_string())
+    TcpStream::connect_timeout(&found, PEER_TIMEOUT).map_err(|e| e.to_string())
 }
 
-fn beats(mut stream: TcpStream) {
+fn send_heartbeats(mut stream: TcpStream) {
     while stream.write_all(b"\n").is_ok() {
-        thread::sleep(BEAT);
+        thread::sleep(HEARTBEAT_INTERVAL);
     }
 }
 
@@ -185,6 +186,6 @@ fn send(stream: &mut TcpStream, message: &Value) -> Result<(), String> {
 
 fn receive(reader: &mut BufReader<TcpStream>) -> Result<Value, String> {
     let mut line = Vec::new();
-    reader.by_ref().take(LONGEST_LINE).read_until(b'\n', &mut line).map_err(|e| e.to_string())?;
+    reader.by_ref().take(MAX_LINE_BYTES).read_until(b'\n', &mut line).map_err(|e| e.to_string())?;
     serde_json::from_slice(&line).map_err(|_| "it does not speak this protocol".to_owned())
 }

@@ -1,4 +1,4 @@
-//! A Loom cluster on real hosts: planned, applied, mended, grown.
+//! A Loom cluster on real hosts: planning, applying, repairing and growing it.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -11,10 +11,11 @@ use tests::readme::{commands, engine_arguments};
 use tests::tree::State;
 use tests::{Hosts, Program, Run, soon};
 
-/// Where agents are kept between runs, the one thing that a plan leaves on a host; and where a run says that it has the lock, while it has it.
+/// Paths excluded from snapshots: the agent cache, which is all that a plan leaves on a host, and
+/// the directory in which a run records its lock.
 const OWN: [&str; 3] = ["root/.cache", "home/ubuntu/.cache", "var/lib/engine"];
 
-/// A packet filter as a host that cares has it: closed but for ssh.
+/// A typical strict packet filter, which allows only ssh.
 const FILTER: &str = "#!/usr/sbin/nft -f\nflush ruleset\ntable inet filter {\n  chain input {\n    type filter hook input priority filter; policy drop;\n    ct state established,related accept\n    iif lo accept\n    icmp type echo-request accept\n    tcp dport 22 accept\n  }\n}\n";
 
 /// Writes an inventory that makes SSH to `host` fail at once, and returns its path for a second `-i`.
@@ -43,12 +44,12 @@ impl Cluster {
         Some(Cluster { hosts, checkout: Checkout::new() })
     }
 
-    /// The guide's inventory with the first hosts' addresses in it.
+    /// Writes the guide's inventory with the addresses of the first `count` hosts.
     fn write_inventory(&self, count: usize) {
         self.write_inventory_with(count, &built("loom"), "", |index| self.hosts.address(index));
     }
 
-    /// The same with this build, with these variables, and with these addresses between nodes.
+    /// Like `write_inventory`, with a custom build, extra variables and private node addresses.
     fn write_inventory_with(&self, count: usize, build: &Path, variables: &str, private: impl Fn(usize) -> String) {
         let text = std::fs::read_to_string(repository().join("inventory/loom.yaml")).unwrap();
         let (head, _) = text.split_once("  hosts:\n").unwrap();
@@ -78,7 +79,7 @@ impl Cluster {
         self.engine(&[&["plan", "--detailed-exitcode", "-i", "inventory/loom.yaml"], more].concat())
     }
 
-    /// Saves a plan and applies it, by the README's commands.
+    /// Saves a plan and applies it, using the README's commands.
     fn apply_as_reviewed(&self) {
         let readme = commands();
         let lines: Vec<Vec<&str>> = readme.iter().filter_map(|c| engine_arguments(c)).filter(|a| a.contains(&"plan.json")).collect();
@@ -99,18 +100,19 @@ impl Cluster {
         }
     }
 
-    /// What a node says of itself, asked from another host through the packet filter.
+    /// Fetches a node's status from another host, through the packet filter.
     fn status(&self, index: usize, from: usize) -> Value {
         let line = format!("curl -sS --max-time 5 http://{}:9999/status", self.hosts.address(index));
         serde_json::from_str(&self.hosts.sh(from, &line)).unwrap()
     }
 
-    /// Every node has reached all others by itself, and all have the same genesis.
+    /// Asserts that every node has dialed all the others and that all have the same genesis.
     #[track_caller]
     fn expect_connected(&self, count: usize) {
         let mut digests = Vec::new();
         for index in 0..count {
-            // The playbook waits until every pair is connected; that both ends dialed takes a moment more.
+            // The playbook waits only until every pair is connected; dialing in both directions
+            // takes a moment longer.
             let status = soon(|| {
                 let status = self.status(index, (index + 1) % count);
                 (status["peers"].as_array().unwrap().len() == count - 1).then_some(status)
@@ -168,7 +170,7 @@ fn four_hosts_become_a_cluster_and_are_mended() {
     cluster.engine(&["apply", "limited.json"]).expect(0);
     cluster.plan(0);
 
-    // A service that is killed comes back by itself; what is changed by hand is shown, and mended.
+    // A killed service restarts automatically. Manual changes are reported and repaired.
     cluster.hosts.sh(2, "systemctl kill -s KILL loom");
     cluster.expect_connected(4);
     cluster.hosts.sh(0, "systemctl stop loom && rm /etc/systemd/system/loom.service && systemctl daemon-reload");
@@ -192,7 +194,7 @@ fn four_hosts_become_a_cluster_and_are_mended() {
     cluster.expect_connected(4);
     cluster.plan(0);
 
-    // A host that lost everything is rebuilt with new keys, which all others learn.
+    // A wiped host is rebuilt with new keys, which all other nodes receive.
     cluster.hosts.replace(1).unwrap();
     cluster.close_ports(1);
     expect_refused(&cluster.plan_with(&["--limit", "loom-1"]), "loom-1", "loom-1 has no keys yet");
@@ -217,7 +219,7 @@ fn a_cluster_between_private_addresses_gets_another_build() {
     for index in 0..3 {
         cluster.hosts.sh(index, &format!("ip address add {}/24 dev host0", private(index)));
     }
-    // As builds of the first guide take their peers.
+    // Builds from the first guide take their peers as a positional argument.
     let old = "    loom_peers_option: \"\"\n";
     cluster.write_inventory_with(3, &built("loom"), old, private);
     let apply = |code| cluster.engine(&["apply", "--yes", "-i", "inventory/loom.yaml"]).expect(code);
@@ -231,12 +233,12 @@ fn a_cluster_between_private_addresses_gets_another_build() {
         assert!(cluster.hosts.sh(index, "cat /proc/$(systemctl show -P MainPID loom)/cmdline | tr '\\0' ' '").contains(" run tcp://"));
     }
 
-    // What the guide does by hand, done again, loses nothing.
+    // Repeating the guide's manual steps loses nothing.
     assert!(!cluster.hosts.run(0, "cd /var/lib/loom && runuser -u loom -- loom init").unwrap().status.success());
     cluster.hosts.sh(1, "cd /var/lib/loom && cp genesis.json genesis.json.own && chown loom: genesis.json.own");
     cluster.plan(0);
 
-    // Another build: one node after the other, while the others answer.
+    // A new build is rolled out one node at a time, while the others keep serving.
     let build = cluster.checkout.path("loom-2");
     std::fs::write(&build, [std::fs::read(built("loom")).unwrap(), b"another build".to_vec()].concat()).unwrap();
     cluster.write_inventory_with(3, &build, old, private);
@@ -249,7 +251,7 @@ fn a_cluster_between_private_addresses_gets_another_build() {
     cluster.expect_connected(3);
     cluster.plan(0);
 
-    // All of it goes; then one host is a cluster of its own.
+    // Remove everything, then create a single-host cluster.
     cluster.engine(&["apply", "--yes", "-i", "inventory/loom.yaml", "-e", "loom_state=absent"]).expect(0);
     cluster.engine(&["plan", "--detailed-exitcode", "-i", "inventory/loom.yaml", "-e", "loom_state=absent"]).expect(0);
     cluster.write_inventory(1);
@@ -278,7 +280,8 @@ fn removing_one_local_node_keeps_the_keys_of_the_others() {
     assert!(!root.exists());
 }
 
-/// The hosts on which workers run, with their names on the bus and their sites. Sites are networks of four hosts each.
+/// The hosts that run workers, with their bus names and sites. Each site is a network of four
+/// hosts.
 const WORKERS: [(usize, &str, &str); 4] = [(0, "west-1", "west"), (1, "west-2", "west"), (4, "east-1", "east"), (5, "east-2", "east")];
 
 #[test]
@@ -295,13 +298,13 @@ fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
     }
     std::fs::write(cluster.inventory(), inventory).unwrap();
     for (at, name, site) in WORKERS {
-        // The inventory names the key and the known hosts as they are called here.
+        // The inventory refers to the key and the known hosts by their paths on this machine.
         for file in [hosts.key(), hosts.known_hosts(), built("engine")] {
             let copy = hosts.root(at).join(file.strip_prefix("/").unwrap());
             std::fs::create_dir_all(copy.parent().unwrap()).unwrap();
             std::fs::copy(&file, copy).unwrap();
         }
-        // They may lie in /tmp, where the host has mounted a file system of its own.
+        // The copies may be under `/tmp`, where the host's own mount would hide them.
         hosts.sh(at, "! mountpoint -q /tmp || umount -l /tmp");
         let folder = hosts.root(at).join("srv/bus");
         std::fs::create_dir(&folder).unwrap();
@@ -312,7 +315,7 @@ fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
         hosts.sh(at, &format!("systemd-run --quiet --unit=worker {line}"));
     }
 
-    // The nodes of both networks have to reach each other, and are asked how they are.
+    // Leave open the ports for status queries and for peer connections between the two networks.
     let sites = hosts.part(4, "9999, 46656").unwrap();
     let direct = cluster.engine(&["plan", "-i", "inventory/loom.yaml"]).expect(4);
     assert!(direct.err.contains("loom-7"), "{}", direct.err);
@@ -324,7 +327,7 @@ fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
     cluster.expect_connected(8);
     cluster.engine(&[&["apply", "--yes"], &over[..], &tasks].concat()).expect(0);
 
-    // By ssh, nothing is left to do.
+    // A plan over ssh finds nothing left to do.
     drop(sites);
     cluster.plan(0);
     cluster.engine(&[&["plan", "--detailed-exitcode", "-i", "inventory/loom.yaml"], &tasks[..]].concat()).expect(0);

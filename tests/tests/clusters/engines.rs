@@ -1,10 +1,10 @@
-//! Modules of Docker and PostgreSQL against the real engines.
+//! The Docker and PostgreSQL modules, against the real servers.
 
 use tests::hosts::SERVICES;
 use tests::soon;
 use tests::tasks::Bench;
 
-/// What a container's web server says.
+/// Returns the response of a container's web server.
 fn said(bench: &Bench, port: u16) -> String {
     let ask = || Some(bench.sh(&format!("curl -s --max-time 2 localhost:{port}/word || true"))).filter(|said| !said.is_empty());
     soon(ask).unwrap_or_default()
@@ -39,7 +39,7 @@ fn containers_and_services_come_change_and_go() {
     let limits =
         "docker inspect -f '{{.HostConfig.Memory}} {{.HostConfig.RestartPolicy.Name}} {{.NetworkSettings.Networks.back.IPAddress}}' web";
     assert_eq!(bench.sh(limits), "67108864 always 172.40.0.9");
-    // Another environment takes another container; what the volume holds stays.
+    // A new environment recreates the container; the volume keeps its content.
     let before = bench.sh("docker inspect -f '{{.Id}}' web");
     assert!(bench.settles(&container("two")).out.contains("WORD"));
     assert_ne!(bench.sh("docker inspect -f '{{.Id}}' web"), before);
@@ -103,8 +103,9 @@ fn containers_and_services_come_change_and_go() {
     assert_eq!(bench.sh("docker info -f '{{.Swarm.LocalNodeState}}'"), "inactive");
 }
 
-/// An engine that only takes who has a certificate, under a name that is not its address.
-const GUARDED: &str = r#"
+/// Configures a Docker Engine that requires client certificates and whose own certificate does not
+/// name its address.
+const TLS_SETUP: &str = r#"
 cd /etc/docker
 openssl req -x509 -newkey rsa:2048 -nodes -keyout ca.key -out ca.pem -days 9 -subj /CN=authority 2>/dev/null
 for who in engine client; do
@@ -122,7 +123,7 @@ systemctl restart docker
 #[test]
 fn an_engine_is_reached_with_certificates() {
     let Some(bench) = Bench::new(&SERVICES) else { return };
-    bench.sh(GUARDED);
+    bench.sh(TLS_SETUP);
     bench.sh(include_str!("swarm/image.sh"));
     let tasks = |more: &str| {
         let login = format!(
@@ -138,7 +139,7 @@ fn an_engine_is_reached_with_certificates() {
     let named = "validate_certs: true, tls_hostname: engine.example";
     bench.settles(&tasks(named));
     assert_eq!(bench.sh("docker ps --format '{{.Names}} {{.Status}}' | cut -c1-6"), "web Up");
-    // What a program reads goes over the same connection, to its end.
+    // The command's stdin is sent over the same connection, up to EOF.
     let ask = |more: &str| {
         format!(
             r#"
@@ -160,7 +161,8 @@ fn an_engine_is_reached_with_certificates() {
         let run = bench.engine(&["apply", "--yes"], &ask(more)).expect(3);
         assert!(format!("{}{}", run.out, run.err).contains(why), "{more}: {}{}", run.out, run.err);
     }
-    // Docker's own program comes to it the same way, or by a context of its own; it expects no other name than the address.
+    // The Docker CLI connects with the same options or through a context. It can verify only the
+    // address, not another host name.
     let far = "host=tcp://127.0.0.1:2376,skip-tls-verify=true,ca=/etc/docker/ca.pem,cert=/etc/docker/client.pem,key=/etc/docker/client.key";
     bench.sh(&format!("docker swarm init --advertise-addr 127.0.0.1; docker context create far --docker '{far}'"));
     let stack = |replicas: u8, place: &str| {
@@ -218,7 +220,7 @@ fn databases_let_in_whom_they_should() {
     assert_eq!(ask("reader", "first", "SELECT name, current_setting('work_mem') FROM sales.things"), "thing|8MB");
     assert!(ask("reader", "first", "DELETE FROM sales.things").contains("permission denied"));
 
-    // Another password, and more privileges for what is there already.
+    // Change the password, and grant more privileges on existing tables.
     let plan = bench.settles(&tasks("second", "SELECT"));
     assert!(!plan.out.contains("second") && plan.out.contains("(sensitive)"), "{}", plan.out);
     assert!(ask("reader", "first", "SELECT 1").contains("password authentication failed"));

@@ -1,4 +1,4 @@
-//! A real Ethereum chain on real hosts: planned, applied, mended, grown, removed.
+//! A real Ethereum chain on real hosts: planning, applying, repairing, growing and removing it.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -33,13 +33,14 @@ impl Chain {
         serde_json::from_str::<Value>(&self.system.hosts.sh(index, &line)).unwrap()["result"].clone()
     }
 
-    /// So many nodes know all others, and have the same first block and the same newest of these.
+    /// Asserts that `count` nodes are fully connected and agree on the genesis block and on the
+    /// newest block that all of them have.
     #[track_caller]
     fn expect_one_chain(&self, count: usize) {
         self.system.check(&[]);
         let others = format!("{:#x}", count - 1);
         let of_all = |method: &str, params: &Value| (0..count).map(|index| self.ask(index, method, params)).collect::<Vec<Value>>();
-        // Nodes that were apart take their time to find each other, and to agree on who sealed last.
+        // After a partition, nodes need time to reconnect and to agree on the latest block.
         let agree = || {
             let heights = of_all("eth_blockNumber", &json!([]));
             let common = heights.iter().map(|height| u64::from_str_radix(&height.as_str().unwrap()[2..], 16).unwrap()).min().unwrap();
@@ -67,7 +68,8 @@ fn three_hosts_seal_one_chain() {
     let genesis = hosts.sh(1, "cat /var/lib/ethereum/genesis.json");
     let first = chain.ask(0, "eth_getBlockByNumber", &json!(["0x1", false]))["hash"].clone();
 
-    // Each seals in its turn; without one of them, the others go on, and it finds back.
+    // Every node seals blocks in turn. If one is disconnected, the others continue, and it catches
+    // up later.
     let sealed = |index| hosts.sh(index, "journalctl -u ethereum -o cat | grep -c 'Sealed block' || true").trim() != "0";
     let all_sealed = || (0..3).all(sealed).then_some(());
     assert!(soon(all_sealed).or_else(|| soon(all_sealed)).is_some(), "a node never seals");
@@ -79,7 +81,7 @@ fn three_hosts_seal_one_chain() {
     hosts.plug(2).unwrap();
     chain.expect_one_chain(3);
 
-    // Keys that are made by hand again stay what they are.
+    // Running key generation again by hand keeps the existing keys.
     let keys = "cat /var/lib/ethereum/{account,nodekey,node.json}";
     let before = hosts.sh(0, &format!("bash -c '{keys}'"));
     hosts.sh(0, "runuser -u ethereum -- node /opt/ethereum/keys.js /var/lib/ethereum $(ls /var/lib/ethereum/data)");
@@ -94,14 +96,14 @@ fn three_hosts_seal_one_chain() {
     chain.system.engine(&["apply", "--yes"], "site.yaml", &["--limit", "ethereum-1"]).expect(0);
     assert_eq!(hosts.sh(1, "cat /var/lib/ethereum/genesis.json"), genesis);
 
-    // A service that is killed comes back by itself; one that was stopped is shown, and mended.
+    // A killed service restarts automatically. A stopped one is reported and repaired.
     hosts.sh(1, "systemctl kill -s KILL ethereum");
     assert!(soon(|| (hosts.sh(1, "systemctl is-active ethereum || true").trim() == "active").then_some(())).is_some());
     hosts.sh(2, "systemctl kill -s KILL ethereum; systemctl stop ethereum");
     let drift = chain.system.engine(&["drift", "-b"], "", &[]).expect(2);
     assert!(drift.resources("ethereum-2").join("\n").contains("ethereum.service"), "{}", drift.out);
 
-    // A host loses everything: it gets the chain from the others, and goes on with it. A fourth host joins.
+    // A wiped host fetches the chain from the others and continues it. A fourth host joins.
     hosts.sh(
         0,
         "systemctl kill -s KILL ethereum; systemctl stop ethereum; rm -rf /var/lib/ethereum /opt/ethereum /etc/systemd/system/ethereum.service; \

@@ -1,7 +1,8 @@
-//! geth on Kubernetes: five environments from one playbook, planned by the server's dry run, applied, pruned, removed.
+//! geth on Kubernetes: five environments from one playbook are planned with server-side dry runs,
+//! applied, pruned and removed.
 //!
-//! The API server is the tests' own, unless `ENGINE_KUBERNETES` names another: `URL TOKEN`. Either runs no pods, so the case says that
-//! the nodes are ready.
+//! The tests use a mock API server unless `ENGINE_KUBERNETES` is set to `URL TOKEN`. Neither kind
+//! of server runs pods, so the test itself marks the nodes as ready.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -15,7 +16,7 @@ use tests::{Program, Run, kubernetes};
 
 const JWT: &str = "5f0c1a2b3c4d5e6f708192a3b4c5d6e7f8091a2b3c4d5e6f708192a3b4c5d6e7";
 
-/// The environments, and what tells them apart: nodes, disk, who reaches JSON-RPC, objects.
+/// Each environment's name, node count, disk size, JSON-RPC service type and object count.
 const ENVIRONMENTS: [(&str, u64, &str, &str, usize); 5] = [
     ("nodetest", 1, "1Gi", "ClusterIP", 4),
     ("develop", 1, "100Gi", "NodePort", 5),
@@ -24,7 +25,7 @@ const ENVIRONMENTS: [(&str, u64, &str, &str, usize); 5] = [
     ("production", 3, "2Ti", "LoadBalancer", 6),
 ];
 
-/// The API server as a client sees it.
+/// A client for the API server.
 #[derive(Clone)]
 struct Api {
     url: String,
@@ -52,7 +53,7 @@ impl Api {
         self.ask("GET", &format!("/apis/apps/v1/namespaces/geth-{environment}/statefulsets/geth"), &Value::Null)
     }
 
-    /// Says what would be said if nodes ran.
+    /// Acts as the controller manager by reporting the nodes as ready.
     fn play_controller(&self) {
         for (environment, ..) in ENVIRONMENTS {
             let nodes = self.nodes(environment);
@@ -62,7 +63,7 @@ impl Api {
                 let path = format!("/apis/apps/v1/namespaces/geth-{environment}/statefulsets/geth/status");
                 self.ask("PATCH", &path, &json!({"status": status}));
             }
-            // A server alone does not empty a namespace that is to go either.
+            // An API server alone does not finalize a terminating namespace either.
             let path = format!("/api/v1/namespaces/geth-{environment}");
             let namespace = self.ask("GET", &path, &Value::Null);
             if namespace["metadata"]["deletionTimestamp"].is_string() && namespace["spec"]["finalizers"].is_array() {
@@ -114,7 +115,7 @@ impl Environments {
         self.engine(&["plan", "--detailed-exitcode"], environment, "site.yaml", more).expect(code)
     }
 
-    /// Applies; then nothing is left to do.
+    /// Applies, then asserts that a plan has nothing left to do.
     #[track_caller]
     fn settle(&self, environment: &str, more: &[&str]) {
         self.engine(&["apply", "--yes"], environment, "site.yaml", more).expect(0);
@@ -143,7 +144,7 @@ fn five_environments_from_one_playbook() {
         assert_eq!((&nodes["spec"]["replicas"], claim, &rpc["spec"]["type"]), (&json!(count), &json!(disk), &json!(service)));
     }
 
-    // A change is shown field by field; nobody else's goes.
+    // Changes are shown field by field, and other managers' fields are kept.
     let path = "/apis/apps/v1/namespaces/geth-qa/statefulsets/geth?fieldManager=somebody";
     all.api.ask("PATCH", path, &json!({"metadata": {"annotations": {"theirs": "stays"}}, "spec": {"replicas": 5}}));
     let plan = all.plan("qa", &["-e", "geth_memory=12Gi"], 2);
@@ -154,22 +155,22 @@ fn five_environments_from_one_playbook() {
     let nodes = all.api.nodes("qa");
     assert_eq!((&nodes["spec"]["replicas"], &nodes["metadata"]["annotations"]["theirs"]), (&json!(2), &json!("stays")));
 
-    // A namespace that somebody else labelled is there all the same.
+    // A namespace that someone else relabelled is still recognized as existing.
     all.api.ask("PATCH", "/api/v1/namespaces/geth-qa", &json!({"metadata": {"labels": {"app.kubernetes.io/name": "other"}}}));
     let plan = all.plan("qa", &["-e", "geth_memory=12Gi"], 2);
     assert_eq!(plan.resources("qa").len(), 1, "{}", plan.out);
     assert!(plan.out.contains("other -> geth"), "{}", plan.out);
 
-    // What the server would refuse, the plan says.
+    // The plan reports what the server would reject.
     let plan = all.plan("qa", &["-e", "geth_storage=600Gi"], 3);
     assert!(plan.out.contains("updates to statefulset spec"), "{}", plan.out);
 
-    // A service that is not wanted any more goes; then all of an environment, and only that.
+    // A service that is no longer wanted is removed. Later, each environment is removed on its own.
     let plan = all.plan("production", &["-e", "geth_p2p_service="], 2);
     assert_eq!(plan.resources("production").len(), 1, "{}", plan.out);
     assert!(plan.resources("production")[0].starts_with("- Service geth-production/geth-p2p"), "{}", plan.out);
     all.settle("production", &["-e", "geth_p2p_service="]);
-    // One that goes at this moment comes back as a whole.
+    // An environment that is still terminating is recreated completely.
     all.engine(&["apply", "--yes"], "develop", "site.yaml", &["-e", "geth_state=absent"]).expect(0);
     all.settle("develop", &[]);
     assert_eq!(
@@ -183,7 +184,7 @@ fn five_environments_from_one_playbook() {
     }
 }
 
-const SECRETIVE: &str = "- hosts: here
+const PLAYBOOK_WITH_SECRET: &str = "- hosts: here
   gather_facts: false
   tasks:
     - k8s: {context: test, definition: {apiVersion: v1, kind: Namespace, metadata: {name: own}}}
@@ -198,7 +199,7 @@ fn secrets_are_not_written_down_and_drift_asks_the_server() {
     let all = Environments::new();
     let (home, root) = (all.checkout.home(), all.checkout.root());
     std::fs::create_dir_all(all.checkout.path("own")).unwrap();
-    std::fs::write(all.checkout.path("own/site.yaml"), SECRETIVE).unwrap();
+    std::fs::write(all.checkout.path("own/site.yaml"), PLAYBOOK_WITH_SECRET).unwrap();
     std::fs::write(all.checkout.path("own/hosts"), "here ansible_connection=local\n").unwrap();
     let engine = |args: &[&str]| {
         let args = [args, &["-i", "own/hosts"]].concat();
@@ -215,7 +216,7 @@ fn secrets_are_not_written_down_and_drift_asks_the_server() {
     assert!(engine(&["drift"]).expect(0).out.contains("Drift: no differences in what was checked on 1 host.\nNot checked: 1 task"));
     all.api.ask("PATCH", "/api/v1/namespaces/own/configmaps/solo", &json!({"data": {"a": "drifted"}}));
     assert!(engine(&["drift"]).expect(2).out.contains("drifted -> 1"));
-    // Nobody answers any more.
+    // Make the API server unreachable.
     let config = home.join(".kube/config");
     let text = std::fs::read_to_string(&config).unwrap().replace(&all.api.url, "http://127.0.0.1:1");
     std::fs::write(&config, text).unwrap();

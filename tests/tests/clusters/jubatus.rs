@@ -1,4 +1,5 @@
-//! A ZooKeeper ensemble and a Jubatus cluster on real hosts: planned, applied, mended, grown, stopped, removed.
+//! A ZooKeeper ensemble and a Jubatus cluster on real hosts: planning, applying, repairing,
+//! growing, stopping and removing them.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -32,7 +33,7 @@ impl Cluster {
         self.checkout.path("programs")
     }
 
-    /// The sample inventory with so many hosts in it, and these variables.
+    /// Writes the sample inventory with `count` hosts and these variables.
     fn write_inventory(&self, count: usize, variables: &str) {
         let text = std::fs::read_to_string(repository().join("inventory/jubatus.yaml")).unwrap();
         let (head, rest) = text.split_once("  hosts:\n").unwrap();
@@ -60,7 +61,7 @@ impl Cluster {
         self.engine(&["plan", "--detailed-exitcode"], &["playbooks/jubatus/site.yaml"], more).expect(code)
     }
 
-    /// Applies; then nothing is left to do.
+    /// Applies, then asserts that a plan has nothing left to do.
     #[track_caller]
     fn settle(&self, more: &[&str]) {
         self.engine(&["apply", "--yes"], &["playbooks/jubatus/site.yaml"], more).expect(0);
@@ -72,13 +73,14 @@ impl Cluster {
         self.engine(&["apply", "--yes"], &["playbooks/jubatus/check.yaml"], &[]).expect(0);
     }
 
-    /// What the proxy of a host says when it is asked for the cluster.
+    /// Queries the cluster through a host's proxy.
     fn ask(&self, index: usize) -> Value {
         let line = format!("bash -c 'exec 3<>/dev/tcp/{}/9190; echo demo >&3; timeout 5 cat <&3'", self.hosts.address(index));
         serde_json::from_str(&self.hosts.sh(index, &line)).unwrap()
     }
 
-    /// The servers that answer through one proxy, asked so often that each has its turn.
+    /// Returns the servers that respond through one proxy, querying often enough to reach each of
+    /// them.
     fn answering(&self, index: usize, count: usize) -> BTreeSet<String> {
         (0..count * 2).filter_map(|_| Some(self.ask(index)["node"].as_str()?.to_owned())).collect()
     }
@@ -94,7 +96,7 @@ impl Cluster {
         (0..count).map(|index| format!("{}_9199", self.hosts.address(index))).collect()
     }
 
-    /// Which of so many hosts leads, by what their servers say.
+    /// Returns which of the first `count` hosts reports itself as the leader.
     fn leader(&self, count: usize) -> Option<usize> {
         let leads = |index: &usize| {
             self.hosts
@@ -125,7 +127,7 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     let status = cluster.engine(&["apply"], &["playbooks/jubatus/status.yaml"], &[]).expect(0);
     assert!(cluster.nodes(3).iter().all(|node| status.err.contains(node)), "{}", status.err);
 
-    // What the guide does by hand, done again, loses nothing.
+    // Repeating the guide's manual steps loses nothing.
     let create = "create /jubatus/config/classifier/demo other";
     let again = format!("/usr/share/zookeeper/bin/zkCli.sh -server 127.0.0.1:2181 {create} 2>&1 || true");
     assert!(cluster.hosts.sh(1, &again).contains("Node already exists"));
@@ -145,7 +147,8 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     let from_facts = ["--limit", "juba-1", "-e", r#"{"zookeeper_address": "{{ ansible_facts.hostname }}"}"#];
     expect_refused(&cluster.plan(&from_facts, 3), "juba-1", "juba-0, juba-2 cannot be taken from the inventory");
 
-    // The leader dies: another one is elected, the cluster goes on, and the loss is shown and mended.
+    // If the leader dies, another is elected and the cluster continues. The failure is reported and
+    // repaired.
     let leader = cluster.leader(3).unwrap();
     cluster.hosts.sh(leader, "systemctl stop zookeeper");
     let other = soon(|| cluster.leader(3)).unwrap();
@@ -155,7 +158,7 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     assert!(drift.resources(&format!("juba-{leader}")).join("\n").contains("zookeeper.service"), "{}", drift.out);
     cluster.settle(&[]);
 
-    // A host that lost everything comes back as it was; what ZooKeeper holds is still there.
+    // A wiped host is restored, and ZooKeeper's data survives.
     let wiped = (other + 1) % 3;
     cluster.hosts.sh(
         wiped,
@@ -166,7 +169,7 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     cluster.check();
     cluster.expect_answering(wiped, &cluster.nodes(3));
 
-    // A server that is killed comes back by itself; one that was stopped is shown, and mended.
+    // A killed server restarts automatically. A stopped one is reported and repaired.
     cluster.hosts.sh(0, "systemctl kill -s KILL jubaclassifier-demo-9199");
     cluster.expect_answering(1, &cluster.nodes(3));
     cluster.hosts.sh(0, "systemctl stop jubaclassifier-demo-9199");
@@ -174,7 +177,7 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     assert!(plan.resources("juba-0").join("\n").contains("jubaclassifier-demo-9199.service"), "{}", plan.out);
     cluster.settle(&[]);
 
-    // Another configuration reaches ZooKeeper, and every server reads it.
+    // A new configuration is written to ZooKeeper, and every server reads it.
     cluster.write_inventory(3, "    jubatus_config: {method: PA, converter: {num_rules: [{key: '*', type: num}]}}\n");
     cluster.settle(&[]);
     cluster.expect_answering(0, &cluster.nodes(3));
@@ -187,7 +190,7 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     assert!(!cluster.nodes(3).iter().any(|node| status.err.contains(node)), "{}", status.err);
     cluster.settle(&[]);
 
-    // A host joins both.
+    // A new host joins both the ensemble and the cluster.
     cluster.write_inventory(4, "");
     cluster.settle(&[]);
     cluster.check();

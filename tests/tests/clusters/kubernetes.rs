@@ -1,4 +1,5 @@
-//! What a playbook says of Kubernetes and the server does not see: where its files lie.
+//! Kubernetes behaviour that the API server does not see: how a playbook's definition files are
+//! located.
 
 use tests::{Program, kubernetes};
 

@@ -1,4 +1,5 @@
-//! Loom's public playbooks, unmodified, from a checkout named by `ENGINE_LOOM_PLAYBOOKS`; they may not stand in this repository.
+//! Loom's public playbooks, unmodified, from the checkout named by `ENGINE_LOOM_PLAYBOOKS`. They
+//! may not be included in this repository.
 
 use serde_json::Value;
 use std::process::Command;
@@ -37,7 +38,7 @@ fn loom_playbooks_run_unmodified() {
     assert!(Command::new("cp").arg("-r").arg(&source).arg(&work).status().unwrap().success());
     let inventory = std::fs::read_to_string(work.join("inventory.yml")).unwrap();
     std::fs::write(work.join("inventory.yml"), with_addresses(&inventory, &hosts)).unwrap();
-    // Where the playbooks' first task expects the binary, on this machine.
+    // The playbooks' first task expects the binary at this path on the controller.
     let build = format!("loom_build=case{}", std::process::id());
     let binary = format!("/tmp/loom-case{}", std::process::id());
     std::fs::copy(built("loom"), &binary).unwrap();

@@ -1,4 +1,5 @@
-//! A Quorum cluster on Raft on real hosts: planned, applied, mended, grown, shrunk, removed.
+//! A Quorum Raft cluster on real hosts: planning, applying, repairing, growing, shrinking and
+//! removing it.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -15,7 +16,7 @@ use tests::{Hosts, Program, Run, soon};
 
 const BACKENDS: &str = "/etc/quorum-backends.cfg";
 
-/// What is registered, by node, in a catalog that answers as Consul's does.
+/// The registrations, by node, in a mock Consul catalog.
 type Entries = Arc<Mutex<BTreeMap<String, Value>>>;
 
 fn catalog(entries: &Entries, request: &Request) -> (u16, Value) {
@@ -53,7 +54,7 @@ impl Cluster {
         Some(Cluster { hosts, checkout: Checkout::new(), catalog: catalog_of, entries })
     }
 
-    /// The hosts that the catalog and every balancer's list of backends name.
+    /// Asserts that the catalog and every load balancer's backend list name exactly these hosts.
     #[track_caller]
     fn expect_registered(&self, indexes: &[usize]) {
         let names: Vec<String> = indexes.iter().map(|index| format!("quorum-{index}")).collect();
@@ -66,7 +67,8 @@ impl Cluster {
         }
     }
 
-    /// The sample inventory with so many hosts in it; these are to leave.
+    /// Writes the sample inventory with `count` hosts, of which those in `absent` are marked for
+    /// removal.
     fn write_inventory(&self, count: usize, absent: &[usize]) {
         let text = std::fs::read_to_string(repository().join("inventory/quorum.yaml")).unwrap();
         let (head, _) = text.split_once("  hosts:\n").unwrap();
@@ -79,7 +81,7 @@ impl Cluster {
         text += &format!("    ansible_ssh_common_args: -o UserKnownHostsFile={}\n  hosts:\n", self.hosts.known_hosts().display());
         for index in 0..count {
             text += &format!("    quorum-{index}:\n      ansible_host: {0}\n      private_ip: {0}\n", self.hosts.address(index));
-            // The fourth votes at once; who comes back learns first.
+            // The fourth node votes immediately, whereas a returning node starts as a learner.
             if index == 3 {
                 text += "      quorum_learner_first: false\n";
             }
@@ -106,7 +108,7 @@ impl Cluster {
         self.engine(&["plan", "--detailed-exitcode"], "site.yaml", more)
     }
 
-    /// Applies; then nothing is left to do.
+    /// Applies, then asserts that a plan has nothing left to do.
     #[track_caller]
     fn settle(&self) {
         self.engine(&["apply", "--yes"], "site.yaml", &[]).expect(0);
@@ -118,7 +120,7 @@ impl Cluster {
         serde_json::from_str(&self.hosts.sh(index, &format!("curl -sS --max-time 8 -d '{body}' http://127.0.0.1:22000"))).unwrap()
     }
 
-    /// The ids of the members, by what this node says.
+    /// Returns the member IDs according to this node.
     fn members(&self, index: usize) -> Vec<u64> {
         let answer = self.ask(index, "raft_cluster", &json!([]));
         answer["result"].as_array().unwrap().iter().map(|m| m["raftId"].as_u64().unwrap()).collect()
@@ -128,7 +130,7 @@ impl Cluster {
         self.hosts.sh(index, "cat /var/lib/quorum/data/static-nodes.json")
     }
 
-    /// Sends a transaction, which all nodes have in the same block then.
+    /// Sends a transaction and asserts that all nodes have it in the same block.
     #[track_caller]
     fn expect_blocks(&self, transaction: &str) {
         self.engine(&["apply", "--yes"], "check.yaml", &["-e", &format!("quorum_transaction={transaction}")]).expect(0);
@@ -149,7 +151,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     let list = cluster.list(0);
     assert!((1..3).all(|index| cluster.list(index) == list), "the lists differ");
 
-    // What the guide warns of, done twice or too early.
+    // The mistakes that the guide warns about: steps that are repeated or done too early.
     let key = cluster.hosts.sh(1, "cat /var/lib/quorum/data/nodekey");
     cluster.hosts.sh(1, "runuser -u quorum -- geth --datadir /var/lib/quorum/data init /var/lib/quorum/genesis.json");
     let other = "sed 's/\"chainId\": 10/\"chainId\": 11/' /var/lib/quorum/genesis.json >/tmp/other && ! geth --datadir /var/lib/quorum/data init /tmp/other 2>&1";
@@ -168,7 +170,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     cluster.engine(&["apply", "--yes"], "site.yaml", &["--limit", "quorum-2"]).expect(0);
     cluster.plan(0);
 
-    // A service that is killed comes back by itself; one that was stopped is shown, and mended.
+    // A killed service restarts automatically. A stopped one is reported and repaired.
     cluster.hosts.sh(2, "systemctl kill -s KILL quorum");
     assert!(soon(|| (cluster.hosts.sh(2, "systemctl is-active quorum || true").trim() == "active").then_some(())).is_some());
     cluster.hosts.sh(2, "systemctl stop quorum");
@@ -177,7 +179,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     assert!(cluster.plan(2).resources("quorum-2").join("\n").contains("quorum.service"));
     cluster.settle();
 
-    // A wiped node comes back under an id of its own.
+    // A wiped node rejoins with a new ID.
     cluster.hosts.sh(1, "systemctl stop quorum && rm -rf /var/lib/quorum /etc/systemd/system/quorum.service && systemctl daemon-reload");
     let plan = cluster.plan(2);
     let planned = plan.resources("quorum-1");

@@ -1,12 +1,13 @@
-//! The cluster of `playbooks/swarm` on hosts of RHEL's family. No such distribution can be had here: Debian hosts say that they are RHEL 9, and
-//! dnf installs the real services out of packages that are named and laid out as those for RHEL are.
+//! The `playbooks/swarm` cluster on RHEL-family hosts. No such distribution is available to the
+//! tests, so Debian hosts identify as RHEL 9, and dnf installs the real services from packages with
+//! RHEL's names and layout.
 
 use std::process::Command;
 use tests::hosts::SERVICES;
 use tests::system::System;
 
-/// Packages of the family, and a folder that each fills.
-const LEFT: &str = "rpm -q docker-ce glusterfs-server postgresql15-server pgpool-II | grep -v 'not installed'; \
+/// Lists the RPM packages and their directories that are still present.
+const LIST_LEFTOVERS: &str = "rpm -q docker-ce glusterfs-server postgresql15-server pgpool-II | grep -v 'not installed'; \
     ls -d /mnt/shared /var/lib/shared /var/lib/glusterd /var/lib/pgsql/15 /etc/pgpool-II /etc/yum.repos.d/own.repo 2>/dev/null; true";
 
 #[test]
@@ -39,7 +40,7 @@ fn a_swarm_cluster_comes_up_from_packages_of_red_hat_and_goes() {
         );
     system.write_inventory(&head, 3, |_| String::new());
 
-    // SELinux cannot run here, so that what it needs is only planned.
+    // SELinux cannot run on the test hosts, so its tasks are only planned.
     let plan = system.engine(&["plan"], "site.yaml", &["-e", r#"{"cluster_selinux": true}"#]).expect(0);
     for part in ["package docker-ce", "package postgresql15-server", "postgresql-15-setup initdb", "sefcontext", "seboolean", "seport"] {
         assert!(plan.out.contains(part), "no {part}: {}", plan.out);
@@ -50,5 +51,5 @@ fn a_swarm_cluster_comes_up_from_packages_of_red_hat_and_goes() {
     system.engine(&["apply", "--yes"], "check.yaml", &[]).expect(0);
 
     system.engine(&["apply", "--yes"], "site.yaml", &["-e", "cluster_state=absent"]).expect(0);
-    (0..3).for_each(|index| assert_eq!(hosts.sh(index, LEFT), ""));
+    (0..3).for_each(|index| assert_eq!(hosts.sh(index, LIST_LEFTOVERS), ""));
 }

@@ -1,4 +1,5 @@
-//! Docker Swarm, GlusterFS, PostgreSQL and Pgpool-II on real hosts, as one cluster: planned, applied, mended, grown, removed.
+//! One cluster of Docker Swarm, GlusterFS, PostgreSQL and Pgpool-II on real hosts: planning,
+//! applying, repairing, growing and removing it.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -10,8 +11,8 @@ use tests::program::repository;
 use tests::{Hosts, Program, Run};
 
 const SECRET: &str = "a secret that nobody may see";
-/// A firewall that lets in nothing but ssh.
-const CLOSED: &str = "printf 'table inet filter { chain input { type filter hook input priority filter; policy drop; \
+/// A firewall that allows only ssh.
+const SSH_ONLY_FIREWALL: &str = "printf 'table inet filter { chain input { type filter hook input priority filter; policy drop; \
     ct state established,related accept; iif lo accept; tcp dport 22 accept; }; }\\n' >/etc/nftables.conf; systemctl enable --now nftables 2>&1";
 
 struct Cluster {
@@ -22,7 +23,7 @@ struct Cluster {
 impl Cluster {
     fn new(count: usize) -> Option<Cluster> {
         let hosts = Hosts::for_case(count, &SERVICES)?;
-        (0..count).for_each(|index| drop(hosts.sh(index, CLOSED)));
+        (0..count).for_each(|index| drop(hosts.sh(index, SSH_ONLY_FIREWALL)));
         hosts.sh(0, include_str!("swarm/image.sh"));
         let checkout = Checkout::new();
         std::fs::copy(hosts.root(0).join("root/app.tar.gz"), checkout.path("app.tar.gz")).unwrap();
@@ -34,7 +35,7 @@ impl Cluster {
         format!("{}00", self.hosts.gateway())
     }
 
-    /// The sample inventory with so many hosts in it, and these variables.
+    /// Writes the sample inventory with `count` hosts and these variables.
     fn write_inventory(&self, count: usize, variables: &str) {
         let text = std::fs::read_to_string(repository().join("inventory/swarm.yaml")).unwrap();
         let (head, _) = text.split_once("  hosts:\n").unwrap();
@@ -60,7 +61,7 @@ impl Cluster {
         std::fs::write(self.checkout.path("inventory/swarm.yaml"), text).unwrap();
     }
 
-    /// What `engine` does; never does it show a secret.
+    /// Runs `engine` and asserts that its output contains no secret.
     #[track_caller]
     fn engine(&self, command: &[&str], playbook: &str, more: &[&str]) -> Run {
         let path = format!("playbooks/swarm/{playbook}");
@@ -74,7 +75,7 @@ impl Cluster {
         run
     }
 
-    /// What the playbook makes the application's password of.
+    /// Derives the application's password in the same way as the playbook.
     fn password(&self) -> String {
         use sha2::{Digest, Sha256};
         Sha256::digest(format!("{SECRET} application")).iter().map(|byte| format!("{byte:02x}")).collect()
@@ -85,21 +86,21 @@ impl Cluster {
         self.engine(&["plan", "--detailed-exitcode"], "site.yaml", more).expect(code)
     }
 
-    /// Applies; then nothing is left to do.
+    /// Applies, then asserts that a plan has nothing left to do.
     #[track_caller]
     fn settle(&self, more: &[&str]) {
         self.engine(&["apply", "--yes"], "site.yaml", more).expect(0);
         self.plan(0, more);
     }
 
-    /// Applies; then the system works, and nothing is left to do.
+    /// Like `settle`, and then checks that the system works.
     #[track_caller]
     fn works(&self) {
         self.settle(&[]);
         self.engine(&["apply", "--yes"], "check.yaml", &[]).expect(0);
     }
 
-    /// What the database answers through the virtual address, asked from a host.
+    /// Queries the database from a host, through the virtual IP.
     fn query(&self, index: usize, sql: &str) -> String {
         let line = format!(
             "PGPASSWORD={} PGCONNECT_TIMEOUT=3 psql -h {} -p 9999 -U app app -Atqc \"{sql}\" 2>&1 || true",
@@ -109,7 +110,7 @@ impl Cluster {
         self.hosts.sh(index, &line).trim().to_owned()
     }
 
-    /// Waits until the database takes a word through the virtual address.
+    /// Waits until a word can be written to the database through the virtual IP.
     #[track_caller]
     fn expect_written(&self, index: usize, word: &str) {
         let end = Instant::now() + Duration::from_secs(120);
@@ -128,7 +129,7 @@ impl Cluster {
         }
     }
 
-    /// What the application says through the nginx of a host.
+    /// Fetches the application's page through a host's nginx.
     fn page(&self, index: usize) -> String {
         self.hosts.sh((index + 1) % 2, &format!("curl -sk --max-time 10 https://{}:8443/", self.hosts.address(index)))
     }
@@ -146,7 +147,7 @@ fn three_servers_become_a_cluster_that_survives_one() {
     let keys = "sha256sum /mnt/shared/var/secret_key /mnt/shared/ssl/server.key /mnt/shared/ssl/server.crt";
     let kept = cluster.hosts.sh(2, keys);
 
-    // What the guide does by hand, done again, loses nothing.
+    // Repeating the guide's manual steps loses nothing.
     for (line, refusal) in [
         ("docker swarm init", "already part of a swarm"),
         ("docker swarm join --token SWMTKN-1-a-b 192.0.2.1:2377", "already part of a swarm"),
@@ -189,9 +190,10 @@ fn three_servers_become_a_cluster_that_survives_one() {
     let plan = cluster.plan(3, &["--limit", "swarm-0", "-e", &archives]);
     assert!(format!("{}{}", plan.out, plan.err).contains("every host has to load it"), "{}{}", plan.out, plan.err);
 
-    // The host that leads the swarm and takes the database's writes dies: the others go on, and a new one takes its place.
+    // The swarm leader, which is also the database primary, dies. The others continue, and a new
+    // host replaces it.
     cluster.hosts.replace(0).unwrap();
-    cluster.hosts.sh(0, CLOSED);
+    cluster.hosts.sh(0, SSH_ONLY_FIREWALL);
     cluster.expect_written(2, "two");
     expect_refused(&cluster.plan(3, &["--limit", "swarm-0"]), "swarm-0", "swarm-0 is not in the swarm yet");
     let plan = cluster.plan(2, &[]);
@@ -201,19 +203,20 @@ fn three_servers_become_a_cluster_that_survives_one() {
     assert_eq!((cluster.page(0).as_str(), cluster.hosts.sh(0, keys)), ("two\nfile\n\n", kept.clone()));
     assert_eq!(cluster.hosts.sh(0, "docker node ls -q | wc -l").trim(), "3", "the dead node is still listed");
 
-    // A service that stopped is shown; the next apply mends it.
+    // A stopped service is reported, and the next apply repairs it.
     cluster.hosts.sh(1, "systemctl stop pgpool2");
     let drift = cluster.engine(&["drift", "-b"], "", &[]).expect(2);
     assert!(drift.resources("swarm-1").join("\n").contains("pgpool2.service"), "{}", drift.out);
 
-    // What changes of the application is shown as it is, but for its environment's values; a host joins.
+    // Changes to the application are shown, except for the values of its environment. A host also
+    // joins.
     cluster.write_inventory(4, "    stack_environment: {GREETING: hello}\n");
     let plan = cluster.plan(2, &[]);
     assert!(plan.out.contains("service app_app Env GREETING") && !plan.out.contains("service app_nginx"), "{}", plan.out);
     cluster.works();
     assert_eq!(cluster.page(3), "two\nfile\nhello\n");
 
-    // Stopped, the application leaves its data.
+    // Stopping the application keeps its data.
     cluster.settle(&["-e", "stack_state=absent"]);
     assert_eq!(cluster.hosts.sh(0, "docker ps -q | wc -l; cat /mnt/shared/word"), "0\nfile\n");
     assert_eq!(cluster.hosts.sh(1, keys), kept);

@@ -1,4 +1,5 @@
-//! Vagrant's machines: what README.md and vagrant/README.md say of them, with Vagrant's docker provider on a test host.
+//! Checks the Vagrant instructions in `README.md` and `vagrant/README.md`, using Vagrant's Docker
+//! provider on a test host.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -10,19 +11,20 @@ use tests::program::{agents, built, repository};
 use tests::readme::commands;
 use tests::{Hosts, Program};
 
-/// What boots real kernels, and one for them.
-const VIRTUAL: [&str; 7] =
+/// Packages for running real virtual machines, including a kernel for them.
+const LIBVIRT_PACKAGES: [&str; 7] =
     ["vagrant", "vagrant-libvirt", "qemu-system-x86", "qemu-utils", "libvirt-daemon-system", "dnsmasq-base", "linux-image-cloud-amd64"];
 
 /// A developer's machine with Vagrant and a checkout in which everything is built.
-struct Desk {
+struct Workstation {
     hosts: Hosts,
     provider: &'static str,
 }
 
-impl Desk {
-    /// With these packages, and with an image for machines that is made by a line out of a Debian with packages of its own.
-    fn new(provider: &'static str, packages: &[&str], image: &str, of: &[&str]) -> Option<Desk> {
+impl Workstation {
+    /// Boots a host with `packages`. The command `image` builds the machine image from a Debian
+    /// archive that includes the packages `of`.
+    fn new(provider: &'static str, packages: &[&str], image: &str, of: &[&str]) -> Option<Workstation> {
         let hosts = Hosts::for_case(1, packages)?;
         let script = r#"set -e
             release=$2/root/project/target/$(uname -m)-unknown-linux-gnu/release
@@ -38,15 +40,16 @@ impl Desk {
         copy.args(agents());
         assert!(copy.status().unwrap().success());
         hosts.feed_image(0, of, image).unwrap();
-        Some(Desk { hosts, provider })
+        Some(Workstation { hosts, provider })
     }
 
-    /// Where Docker makes the machines, with these packages on each.
-    fn with_docker(packages: &[&str]) -> Option<Desk> {
-        Desk::new("docker", &SERVICES, "docker import - debian:bookworm", packages)
+    /// Uses the Docker provider, with these packages on each machine.
+    fn with_docker(packages: &[&str]) -> Option<Workstation> {
+        Workstation::new("docker", &SERVICES, "docker import - debian:bookworm", packages)
     }
 
-    /// A line in the project's folder, as its user types it; what it printed, and how it ended.
+    /// Runs a command in the project directory as a user would, and returns its output and exit
+    /// code.
     fn line(&self, line: &str) -> (String, i32) {
         let environment = format!("PATH=$PATH:$(echo $PWD/target/*/release) VAGRANT_DEFAULT_PROVIDER={} NO_COLOR=1", self.provider);
         let line = format!("cd project && export {environment}; {line}");
@@ -62,7 +65,7 @@ impl Desk {
         words
     }
 
-    /// Tries a playbook by a line; it is brought up, has nothing left to change, works, and goes.
+    /// Runs a `vagrant/try` command and asserts that every step, from boot to teardown, succeeds.
     #[track_caller]
     fn tries(&self, line: &str) {
         let words = self.sh(line);
@@ -76,7 +79,7 @@ impl Desk {
 
 #[test]
 fn vagrant_up_gives_the_cluster() {
-    let Some(desk) = Desk::with_docker(&[]) else { return };
+    let Some(desk) = Workstation::with_docker(&[]) else { return };
     let all = commands();
     let up = all.iter().find(|line| line.contains("vagrant up")).expect("the README boots machines");
     desk.sh(up);
@@ -103,48 +106,48 @@ fn vagrant_up_gives_the_cluster() {
 
 #[test]
 fn a_playbook_is_tried_on_fresh_machines() {
-    let Some(desk) = Desk::with_docker(&[]) else { return };
+    let Some(desk) = Workstation::with_docker(&[]) else { return };
     let all = commands();
     let line = all.iter().find(|line| line.starts_with("vagrant/try")).expect("the README tries a playbook");
     desk.tries(&format!("NODES=2 {line}"));
 
-    // A playbook that fails says so, and leaves no machines either.
+    // A failing playbook is reported, and its machines are removed too.
     desk.sh("printf -- '- hosts: bad\\n  tasks:\\n    - command: \"false\"\\n' >bad.yaml");
     let (words, code) = desk.line("NODES=1 vagrant/try bad.yaml");
     assert!(code == 1 && words.contains("apply        FAILED") && !words.contains("apply again"), "{code}: {words}");
     assert_eq!(desk.sh("docker ps --all --quiet"), "");
 
-    // What runs on no machine says so before there are any.
+    // A playbook that does not run on machines is rejected before any are booted.
     let (words, code) = desk.line("vagrant/try geth");
     assert!(code == 1 && words.contains("geth runs in Kubernetes") && !words.contains("up "), "{code}: {words}");
 }
 
 #[test]
 fn quorum_is_tried() {
-    let Some(desk) = Desk::with_docker(&[]) else { return };
+    let Some(desk) = Workstation::with_docker(&[]) else { return };
     desk.tries("NODES=2 vagrant/try quorum");
 }
 
 #[test]
 fn jubatus_is_tried() {
-    let Some(desk) = Desk::with_docker(&["zookeeper"]) else { return };
+    let Some(desk) = Workstation::with_docker(&["zookeeper"]) else { return };
     desk.tries("NODES=3 vagrant/try jubatus");
 }
 
 #[test]
 fn ethereum_is_tried() {
-    let Some(desk) = Desk::with_docker(&["nodejs"]) else { return };
+    let Some(desk) = Workstation::with_docker(&["nodejs"]) else { return };
     std::fs::copy(client(), desk.hosts.root(0).join("root/ethereumjs.tar.gz")).unwrap();
     desk.tries("NODES=2 vagrant/try ethereum -e ethereum_client=/root/ethereumjs.tar.gz");
 }
 
-/// Machines that run containers themselves, mount GlusterFS, and keep a database.
+/// These machines run their own containers, mount GlusterFS and host a database.
 #[test]
 fn swarm_is_tried() {
-    let Some(desk) = Desk::with_docker(&SERVICES) else { return };
+    let Some(desk) = Workstation::with_docker(&SERVICES) else { return };
     let image = "zcat /root/app.tar.gz | docker load && docker tag app:1 nginx:stable && docker save nginx:stable >/root/nginx.tar";
     desk.hosts.sh(0, &format!("{}\n{image}", include_str!("swarm/image.sh")));
-    // The image for machines has an nginx at port 80 already.
+    // The machine image already has nginx on port 80.
     let options = r#"{"stack_archives": {"nginx:stable": "/root/nginx.tar"}, "stack_command": ["httpd", "-f", "-p", "80", "-h", "/www"],
         "stack_http_port": 8080, "stack_https_port": 8443, "swarm_data_path_port": 4790}"#;
     desk.tries(&format!("NODES=3 vagrant/try swarm -e '{options}'"));
@@ -153,7 +156,7 @@ fn swarm_is_tried() {
 #[test]
 #[ignore = "takes ten minutes: processors are emulated"]
 fn virtual_machines_become_the_cluster() {
-    let Some(desk) = Desk::new("libvirt", &VIRTUAL, include_str!("vagrant/box.sh"), &[]) else { return };
+    let Some(desk) = Workstation::new("libvirt", &LIBVIRT_PACKAGES, include_str!("vagrant/box.sh"), &[]) else { return };
     println!("{}", desk.sh("NODES=2 vagrant/try loom"));
 }
 

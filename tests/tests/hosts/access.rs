@@ -1,4 +1,4 @@
-//! What a run changes of who gets into a host, without any `revert_after`: nobody is shut out by it.
+//! Changes to login access do not lock anyone out, even without `revert_after`.
 
 use tests::{Hosts, Program};
 
@@ -87,7 +87,7 @@ fn nobody_is_shut_out() {
         assert!(said.contains("what was there was put back") && said.contains(&format!("as before: {kept}")), "{change}: {said}");
     }
 
-    // Of what `raw` does, a host keeps nothing.
+    // The host keeps no rollback data for `raw` tasks.
     let said = apply(0, "raw");
     assert!(said.contains("whether this run has shut it is not known"), "{said}");
     sh("echo 'ubuntu ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/ubuntu; chmod 440 /etc/sudoers.d/ubuntu");

@@ -9,12 +9,14 @@ use tests::bus::Bus;
 use tests::program::{agents, built};
 use tests::{Hosts, Program};
 
-/// `find` is not in the core agent, so a host that gets that first also has to fetch the full one.
+/// `find` is not in the core agent, so a host that receives the core agent first must also fetch
+/// the full one.
 const TASKS: &str = "    - shell: id -un >/var/tmp/ran-as\n    - find: {paths: /srv}\n";
 
 const BECOME_METHODS: [&str; 3] = ["sudo", "su", "doas"];
 
-/// Each container connection with its client program, and the arguments by which that runs a command in the container `web`.
+/// Each container connection, its client program, and the client's arguments for running a command
+/// in the container `web`.
 const CONTAINER_CLIENTS: [(&str, &str, &str); 6] = [
     ("docker", "docker", "exec -i web"),
     ("podman", "podman", "exec -i web"),

@@ -1,19 +1,19 @@
-//! Hosts that are reached over a message bus, with a real NATS server between both sides.
+//! Hosts reached over a message bus, through a real NATS server.
 
 use std::time::Duration;
 use tests::bus::Bus;
 use tests::{Hosts, Program, Run, soon};
 
-/// All that a run told.
+/// Returns a run's stdout and stderr.
 fn said(run: &Run) -> String {
     format!("{}{}", run.out, run.err)
 }
 
-fn holds(all: &[u8], text: &str) -> bool {
+fn contains_text(all: &[u8], text: &str) -> bool {
     all.windows(text.len()).any(|part| part == text.as_bytes())
 }
 
-const OUTWARD: &str = "all:\n  hosts:\n    edge:\n      ansible_connection: bus\n      ansible_user: root\n";
+const OUTBOUND_INVENTORY: &str = "all:\n  hosts:\n    edge:\n      ansible_connection: bus\n      ansible_user: root\n";
 
 #[test]
 fn a_host_that_connects_outward_is_applied_to_and_nobody_reads_along() {
@@ -22,26 +22,26 @@ fn a_host_that_connects_outward_is_applied_to_and_nobody_reads_along() {
     let edge = bus.work("edge", &["agent"]);
     let heard = bus.tap();
     let made = bus.path("made");
-    // Compressible in no way that would hide it by itself.
+    // The content is chosen so that compression alone would not hide it.
     let tasks = format!("    - copy: {{dest: {}, content: 'the-password-of-the-shop'}}\n      register: made\n", made.display());
-    let first = bus.apply(OUTWARD, &tasks, &[]).expect(0);
+    let first = bus.apply(OUTBOUND_INVENTORY, &tasks, &[]).expect(0);
     assert!(said(&first).contains("1 changed"), "{}", said(&first));
     assert_eq!(std::fs::read_to_string(&made).unwrap(), "the-password-of-the-shop");
-    assert!(said(&bus.apply(OUTWARD, &tasks, &[]).expect(0)).contains("no changes"));
+    assert!(said(&bus.apply(OUTBOUND_INVENTORY, &tasks, &[]).expect(0)).contains("no changes"));
     let all = heard.lock().unwrap().clone();
-    assert!(holds(&all, "engine.tunnel.") && all.len() > 100_000, "{} bytes crossed the bus", all.len());
+    assert!(contains_text(&all, "engine.tunnel.") && all.len() > 100_000, "{} bytes crossed the bus", all.len());
     for secret in ["the-password-of-the-shop", made.to_str().unwrap(), "ENGINE-AGENT"] {
-        assert!(!holds(&all, secret), "`{secret}` can be read on the bus");
+        assert!(!contains_text(&all, secret), "`{secret}` can be read on the bus");
     }
 
-    // Who is trusted no more is refused, and told why.
+    // A controller that is no longer trusted is rejected with an explanation.
     let line = bus.line("other");
     std::fs::write(bus.path("edge/.config/engine/bus/controllers"), line).unwrap();
-    let refused = bus.apply(OUTWARD, &tasks, &[]);
+    let refused = bus.apply(OUTBOUND_INVENTORY, &tasks, &[]);
     assert_eq!(refused.code, 4, "{}", refused.err);
     assert!(said(&refused).contains("does not trust this controller"), "{}", said(&refused));
     drop(edge);
-    let gone = bus.apply(OUTWARD, &tasks, &[]);
+    let gone = bus.apply(OUTBOUND_INVENTORY, &tasks, &[]);
     assert!(gone.code == 4 && said(&gone).contains("`edge` is not on the bus"), "{}", said(&gone));
 }
 
@@ -53,7 +53,7 @@ fn a_run_outlives_a_broker_that_starts_anew() {
     let mark = bus.path("mark");
     let tasks: String = (0..8).map(|n| format!("    - shell: echo {n} >>{}; sleep 0.5\n", mark.display())).collect();
     let run = std::thread::scope(|scope| {
-        let applied = scope.spawn(|| bus.apply(OUTWARD, &tasks, &[]));
+        let applied = scope.spawn(|| bus.apply(OUTBOUND_INVENTORY, &tasks, &[]));
         soon(|| std::fs::read_to_string(&mark).ok().filter(|text| text.contains('2'))).expect("it is under way");
         bus.stop(0);
         std::thread::sleep(Duration::from_secs(1));
@@ -76,14 +76,14 @@ fn a_run_whose_controller_dies_goes_on_elsewhere() {
     let git = |name: &str, words: &[&str]| {
         let mut line = std::process::Command::new("git");
         line.current_dir(bus.path(name).join("shop")).args(["-c", "user.name=me", "-c", "user.email=me@here"]).args(words);
-        // The same commit in both clones.
+        // Fixed dates give both clones the same commit ID.
         line.env("GIT_AUTHOR_DATE", "2026-01-01T00:00:00Z").env("GIT_COMMITTER_DATE", "2026-01-01T00:00:00Z");
         assert!(line.status().unwrap().success(), "{words:?}");
     };
     for name in ["desk", "spare"] {
         let shop = bus.path(name).join("shop");
         std::fs::create_dir(&shop).unwrap();
-        for (file, text) in [(inventory, OUTWARD), ("site.yaml", &tasks), ("serve.yaml", jobs)] {
+        for (file, text) in [(inventory, OUTBOUND_INVENTORY), ("site.yaml", &tasks), ("serve.yaml", jobs)] {
             std::fs::write(shop.join(file), text).unwrap();
         }
         for words in [&["init", "-q"][..], &["remote", "add", "origin", "https://git.example.org/shop.git"], &["add", "."]] {
@@ -99,7 +99,7 @@ fn a_run_whose_controller_dies_goes_on_elsewhere() {
     };
     assert_eq!(look(), (Some(0), String::new()));
 
-    // Killed while the other machine has another commit.
+    // Kill the run while the standby is at a different commit.
     let run = begin();
     soon(|| (marks() == "0\n").then_some(())).expect("it is under way");
     drop(run);
@@ -112,13 +112,13 @@ fn a_run_whose_controller_dies_goes_on_elsewhere() {
     assert_eq!(marks(), "0\n1\n2\n");
     assert_eq!(look(), (Some(0), String::new()));
 
-    // One that has come to its end, though the bus was not told, is not done again.
+    // A run that finished without reporting it to the bus is not repeated.
     let mut ended = bus.run("spare", "shop", &["apply", "--yes", "-i", inventory, "--take-over", "20260101T000000Z-0001"]);
     assert_eq!(ended.wait(), Some(0));
     assert!(bus.said("spare").contains("no host knows of the run 20260101T000000Z-0001"), "{}", bus.said("spare"));
     assert_eq!(marks(), "0\n1\n2\n");
 
-    // Whoever ends a run by hand does not want it to go on.
+    // A run that the user interrupted is not taken over.
     let run = begin();
     soon(|| (marks().lines().count() == 4).then_some(())).expect("it is under way");
     run.signal("INT");
@@ -135,7 +135,7 @@ fn what_ends_a_host_that_connects_outward_is_not_done_again_by_itself() {
     let mark = bus.path("mark");
     let tasks = format!("    - shell: echo down >>{}; sleep 60\n", mark.display());
     let run = std::thread::scope(|scope| {
-        let applied = scope.spawn(|| bus.apply(OUTWARD, &tasks, &[]));
+        let applied = scope.spawn(|| bus.apply(OUTBOUND_INVENTORY, &tasks, &[]));
         soon(|| mark.exists().then_some(())).expect("it is under way");
         drop(edge);
         let _again = bus.work("edge", &["agent"]);
@@ -158,11 +158,11 @@ fn workers_reach_the_hosts_of_their_site() {
     for host in 0..2 {
         assert_eq!(hosts.sh(host, "cat /home/ubuntu/note"), "hello");
     }
-    // One of two workers is gone: the other one does it all.
+    // If one of two workers dies, the other does all the work.
     let [gone, _left] = west;
     drop(gone);
     bus.apply(&inventory, tasks, &["-b"]).expect(0);
-    // More names than a worker could have open files for when it began.
+    // Use more hosts than the worker's initial limit on open files allows.
     let (head, _) = inventory.split_once("    node-0:").unwrap();
     let names: String = (0..10).map(|name| format!("    name-{name}: {{ansible_host: {}}}\n", hosts.address(name % 2))).collect();
     bus.apply(&format!("{head}{names}"), "    - ping:\n", &[]).expect(0);
@@ -185,7 +185,7 @@ fn an_enrolled_host_needs_no_login() {
     enroll();
     assert!(said(&enroll()).contains("no changes"));
     let outward = "all:\n  hosts:\n    node-0:\n      ansible_connection: bus\n";
-    // Its service starts anew two seconds after it was changed.
+    // The host's service restarts two seconds after it is changed.
     let tasks = "    - copy: {dest: /root/note, content: hello}\n    - shell: systemctl stop ssh.socket ssh\n";
     soon(|| (bus.apply(outward, tasks, &[]).code == 0).then_some(())).expect("it is there");
     assert_eq!(std::fs::read_to_string(hosts.root(0).join("root/note")).unwrap(), "hello");

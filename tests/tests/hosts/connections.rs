@@ -1,4 +1,4 @@
-//! Ways to reach a host and to become another user there, and what is said when it does not work.
+//! Connection types and `become`, including their error messages.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -7,7 +7,7 @@ use tempfile::TempDir;
 use tests::hosts::CAROLS_PASSWORD;
 use tests::{Hosts, Program, Run};
 
-/// Test hosts and a folder on this machine with an inventory and playbooks.
+/// Test hosts, and a local directory for an inventory and playbooks.
 struct Case {
     hosts: Hosts,
     folder: TempDir,
@@ -31,7 +31,7 @@ impl Case {
         Program::engine(all, self.folder.path(), self.folder.path()).run()
     }
 
-    /// How often sshd let somebody in.
+    /// Counts the logins that sshd has accepted.
     fn logins(&self, index: usize) -> usize {
         self.hosts.sh(index, "journalctl -u ssh --no-pager | grep -c 'Accepted publickey'").trim().parse().unwrap()
     }
@@ -80,7 +80,7 @@ fn a_host_behind_another_is_reached_and_a_second_run_reuses_the_connection() {
     case.apply(&direct, WHO, &[]).expect(0);
     assert_eq!(case.logins(1), before, "the second run logged in again");
 
-    // Only node-0 may talk to node-1 now.
+    // From here on, only node-0 can reach node-1.
     case.hosts.sh(1, &format!("nft 'add table inet f; add chain inet f i {{ type filter hook input priority 0; }}; add rule inet f i tcp dport 22 ip saddr != {} drop'", case.hosts.address(0)));
     let jump = format!(
         "-o ProxyCommand=\"ssh -i {} -o UserKnownHostsFile={} -W %h:%p root@{}\" -o UserKnownHostsFile={}",
@@ -132,7 +132,7 @@ fn what_goes_wrong_is_said() {
     expect("disk_full", case.apply(&good, "    - copy: {src: large, dest: /mnt/small/large}\n", &[]));
     assert_eq!(case.hosts.sh(0, "ls -A /mnt/small").trim(), "", "a piece of the file is left");
 
-    // Long enough for the kernel to find out that nobody has this address.
+    // The timeout is long enough for the kernel to find that no host has this address.
     let absent = good.replace(&case.hosts.address(0), &case.hosts.address(0).replace(".10", ".200"));
     expect("absent_host", case.apply(&absent, ping, &["-T", "20"]));
 }
@@ -145,7 +145,7 @@ fn the_others_go_on_when_an_agent_or_a_connection_dies() {
     let after = |index: usize| case.hosts.root(index).join("home/ubuntu/after").exists();
     let agent = "pgrep -u ubuntu -f 'agent-[0-9a-f]{64} agent( --claim|$)'";
     let killed = |line: &str| {
-        // What a killed agent's shell had started outlives it.
+        // Processes started by a killed agent's shell outlive the agent.
         case.hosts.sh(1, "pkill -x sleep -u ubuntu; true");
         std::thread::scope(|scope| {
             let run = scope.spawn(|| case.apply(&inventory, slow, &[]));
@@ -172,7 +172,7 @@ fn the_others_go_on_when_an_agent_or_a_connection_dies() {
 #[test]
 fn a_file_tree_and_a_container_are_hosts_too() {
     let Some(case) = Case::new(1) else { return };
-    // What stands for `docker` leads to the same tree, and writes down how it was called.
+    // The fake `docker` enters the same tree and logs its arguments.
     let root = case.hosts.root(0).display();
     let docker = format!(
         "#!/bin/sh\necho \"$@\" >> {}\nwhile [ \"$1\" != web ]; do shift; done; shift\nexec chroot {root} \"$@\"\n",
@@ -185,7 +185,8 @@ fn a_file_tree_and_a_container_are_hosts_too() {
          web: {{ansible_connection: community.docker.docker, ansible_docker_executable: {}, ansible_user: root}}\n",
         case.path("docker").display()
     );
-    // Nothing is mounted in the tree, not even /proc, by which a large file would take its place.
+    // Nothing is mounted in the tree, not even `/proc`, which is normally used to move a large file
+    // into place.
     std::fs::write(case.path("large"), vec![b'x'; 9 << 20]).unwrap();
     let tasks = format!(
         "    - copy: {{content: 'of {{{{ inventory_hostname }}}} ', dest: '/srv/{{{{ inventory_hostname }}}}'}}\n    \
@@ -200,7 +201,7 @@ fn a_file_tree_and_a_container_are_hosts_too() {
     assert!(again.err.contains("no changes"), "{}", again.err);
 }
 
-/// What systemd needs to let an agent answer at a socket.
+/// The systemd units that serve an agent on a socket.
 pub(crate) const SOCKET: &str = "printf '[Socket]\\nListenStream=/srv/agent.sock\\nAccept=yes\\n' >/etc/systemd/system/agent.socket
 printf '[Service]\\nExecStart=/srv/engine agent\\nStandardInput=socket\\nStandardError=journal\\n' >/etc/systemd/system/agent@.service
 systemctl daemon-reload && systemctl start agent.socket";
@@ -222,7 +223,7 @@ fn an_agent_answers_at_a_socket() {
     assert!(run.err.contains("no agent answers for web1"), "{}", run.err);
 }
 
-/// As hosts are usually set up: root makes the user who does the rest.
+/// A typical host setup: root creates the user who does the rest.
 const TWO_USERS: &str = r#"
 - hosts: all
   gather_facts: false
@@ -250,7 +251,7 @@ const TWO_USERS: &str = r#"
 #[test]
 fn a_plan_goes_on_over_the_connections_of_other_users() {
     let Some(case) = Case::new(1) else { return };
-    // What the inventory says of the user would count for all plays.
+    // An `ansible_user` in the inventory would override `remote_user` in every play.
     std::fs::write(case.path("hosts.yaml"), case.hosts.inventory("root").replace("    ansible_user: root\n", "")).unwrap();
     std::fs::write(case.path("site.yaml"), TWO_USERS).unwrap();
     let key = format!("key={}.pub", case.hosts.key().display());
@@ -265,7 +266,7 @@ fn a_plan_goes_on_over_the_connections_of_other_users() {
     assert_eq!(case.hosts.sh(0, "cat /srv/one /home/deploy/note"), "one\ntwo\nfour\ndeploy Debian\n");
 }
 
-/// An account that is there already gets a key, and sshd one more port.
+/// Adds a key to an existing account and a second port to sshd.
 const OTHER_WAYS: &str = r#"
 - hosts: all
   gather_facts: false

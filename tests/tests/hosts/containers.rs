@@ -1,9 +1,9 @@
-//! Containers that are replaced, that share something with others, or that are pruned, with a real Docker Engine.
+//! Replacing containers, sharing their namespaces and pruning them, with a real Docker Engine.
 
 use tests::hosts::SERVICES;
 use tests::tasks::Bench;
 
-/// Two versions of an image that keeps data in a volume, without any registry.
+/// Builds two versions of an image with a data volume, without a registry.
 const IMAGES: &str = r#"
 mkdir -p /tmp/box/bin /tmp/box/data
 cp "$(command -v busybox)" /tmp/box/bin/
@@ -11,8 +11,8 @@ for program in sh sleep cat httpd; do ln -sf busybox /tmp/box/bin/$program; done
 for n in 1 2; do tar -C /tmp/box -c . | docker import -c "CMD [\"sleep\",\"10000$n\"]" -c 'VOLUME /data' - box:$n; done
 "#;
 
-/// A container by its state, and what it leads to outside.
-const SHOWN: &str = "docker ps -a --format '{{.Names}} {{.State}} {{.Ports}}' | sort";
+/// Lists the containers with their state and published ports.
+const LIST_CONTAINERS: &str = "docker ps -a --format '{{.Names}} {{.State}} {{.Ports}}' | sort";
 
 #[test]
 fn a_container_stays_until_its_successor_runs() {
@@ -21,7 +21,7 @@ fn a_container_stays_until_its_successor_runs() {
     bench.sh("docker network create --subnet 172.40.1.0/24 front; docker network create --subnet 172.40.2.0/24 taken");
     bench.sh("docker run -d --name web -p 8080:80 --network front --ip 172.40.1.9 --network-alias site box:1 httpd -f -p 80");
     bench.sh("docker run -d --name other -p 8081:80 box:1");
-    let (before, id) = (bench.sh(SHOWN), bench.sh("docker inspect -f '{{.Id}}' web"));
+    let (before, id) = (bench.sh(LIST_CONTAINERS), bench.sh("docker inspect -f '{{.Id}}' web"));
     for (change, why) in [
         ("published_ports: ['8081:80']", "port is already allocated"),
         ("mounts: [{type: bind, source: /srv/nowhere, target: /goods}]", "bind source path does not exist"),
@@ -32,20 +32,21 @@ fn a_container_stays_until_its_successor_runs() {
         let run = bench.engine(&["apply", "--yes"], &task).expect(3);
         let said = format!("{}{}", run.out, run.err);
         assert!(said.contains(why) && said.contains("the container web is as it was before"), "{change}: {said}");
-        assert_eq!((bench.sh(SHOWN), bench.sh("docker inspect -f '{{.Id}}' web")), (before.clone(), id.clone()), "{change}");
+        assert_eq!((bench.sh(LIST_CONTAINERS), bench.sh("docker inspect -f '{{.Id}}' web")), (before.clone(), id.clone()), "{change}");
     }
-    // A network that cannot be made anew stays as well, with who is in it.
+    // A network that cannot be recreated is kept too, with its containers attached.
     let place = "docker inspect -f '{{.NetworkSettings.Networks.front.IPAddress}} {{.NetworkSettings.Networks.front.Aliases}}' web";
-    let (names, before) = (bench.sh(place), bench.sh(SHOWN));
+    let (names, before) = (bench.sh(place), bench.sh(LIST_CONTAINERS));
     bench.sh("docker run --name asleep --network front box:1 cat /dev/null");
     let run = bench.engine(&["apply", "--yes"], "- docker_network: {name: front, ipam_config: [{subnet: 172.40.2.0/25}]}\n").expect(3);
     assert!(run.err.contains("the network front is as it was before") || run.out.contains("the network front is as it was before"));
     assert_eq!(bench.sh(place), names);
-    // One that can be keeps its addresses, and names and addresses of who is in it; who does not run can still start.
+    // A recreated network keeps its subnet and its containers' aliases and addresses. Stopped
+    // containers can still start.
     bench.settles("- docker_network: {name: front, labels: {tier: front}}\n");
     assert_eq!(bench.sh(place), names);
     bench.sh("docker start asleep && docker rm -f asleep");
-    assert_eq!(bench.sh(SHOWN), before);
+    assert_eq!(bench.sh(LIST_CONTAINERS), before);
 }
 
 #[test]
@@ -59,12 +60,12 @@ fn what_a_container_holds_goes_over_to_the_new_one() {
     assert_eq!(bench.sh("docker exec db cat /data/table; docker exec db cat /proc/1/cmdline | tr '\\0' ' '"), "precious\nsleep 100002");
     let place = "docker inspect -f '{{.NetworkSettings.Networks.back.IPAddress}} {{.NetworkSettings.Networks.back.Aliases}}' db";
     assert!(bench.sh(place).starts_with("172.40.1.7 [store"), "{}", bench.sh(place));
-    // Again, and with a list of volumes that must be exactly so.
+    // Repeat with a strict comparison of volumes.
     bench.settles(
         "- docker_container: {name: db, image: 'box:1', volumes: ['more:/more'], comparisons: {volumes: strict}, stop_timeout: 1}\n",
     );
     assert_eq!(bench.sh("docker exec db cat /data/table"), "precious");
-    // What is mounted and not taken along is named.
+    // The plan names a mount that is not carried over.
     bench.sh("docker run -d --name logs -v kept:/var/log box:1");
     let plan = bench.settles("- docker_container: {name: logs, image: 'box:2', stop_timeout: 1}\n");
     assert!(plan.out.contains("kept:/var/log"), "{}", plan.out);

@@ -1,4 +1,4 @@
-//! Accounts and dumps of databases, where something goes wrong on the way, with real servers.
+//! Failure cases for database accounts and dumps, with real servers.
 
 use tests::tasks::Bench;
 
@@ -10,13 +10,13 @@ fn a_password_for_root_locks_nobody_out_of_mariadb() {
     bench.settles(&task("password: first"));
     bench.settles(&task("password: second, priv: '*.*:ALL,GRANT'"));
     assert_eq!(bench.sh("mariadb -Ne 'select 1'; mariadb -h127.0.0.1 -psecond -Ne 'select 2'"), "1\n2");
-    // Where the login itself is changed, the task knows that.
+    // A task can change the password of its own login.
     bench.sh("mariadb -e \"create user admin identified by 'old'; grant all on *.* to admin with grant option\"");
     let own = "- mysql_user: {name: admin, host: '%', password: new, login_host: 127.0.0.1, login_user: admin, login_password: old}\n";
     bench.engine(&["apply", "--yes"], own).expect(0);
     assert_eq!(bench.sh("mariadb -h127.0.0.1 -uadmin -pnew -Ne 'select 3'"), "3");
 
-    // Some account has to be left that may manage the others.
+    // At least one account that can manage the others must remain.
     bench.sh("mariadb -e \"drop user admin; drop user if exists mysql@localhost\"");
     for last in ["state: absent", "locked: true", "priv: 'shop.*:SELECT'"] {
         for verb in [&["plan"][..], &["apply", "--yes"]] {
@@ -30,7 +30,7 @@ fn a_password_for_root_locks_nobody_out_of_mariadb() {
         }
     }
 
-    // Half a dump is read by nobody.
+    // An incomplete dump is not imported.
     bench.sh("mariadb -e 'create database shop; create table shop.t select seq id from mysql.seq_1_to_9' 2>/dev/null || mariadb -e 'create table shop.t (id int); insert into shop.t values (1),(2)'");
     bench.settles("- mysql_db: {name: copy}\n");
     bench.engine(&["apply", "--yes"], "- mysql_db: {name: shop, state: dump, target: /root/shop.sql.gz}\n").expect(0);
@@ -61,22 +61,22 @@ fn postgresql_restores_all_or_nothing() {
     let run = bench.engine(&["apply", "--yes"], &restore("")).expect(3);
     assert!(format!("{}{}", run.out, run.err).contains(r#"type "citext" does not exist"#), "{}{}", run.out, run.err);
     assert_eq!(psql("select count(*) from pg_stat_user_tables"), "0");
-    // Who wants what can be had says so, and is told what is missing.
+    // A best-effort restore must be requested explicitly, and its errors are reported.
     let run = bench.engine(&["apply", "--yes"], &restore("target_opts: '--set=ON_ERROR_STOP=0'")).expect(0);
     assert!(format!("{}{}", run.out, run.err).contains("went on after errors"), "{}{}", run.out, run.err);
     assert_eq!(psql("select count(*) from customers"), "1");
-    // Who changes the own password is asked nothing with the old one any more.
+    // After changing its own password, the task does not log in with the old one again.
     bench.sh("cd /; su postgres -c \"psql -c \\\"create role admin superuser login password 'old'\\\"\"");
     let own = "- postgresql_user: {name: admin, password: new, login_host: 127.0.0.1, login_user: admin, login_password: old}\n";
     bench.engine(&["apply", "--yes"], own).expect(0);
-    // Some superuser has to be left who may log in.
+    // At least one superuser who can log in must remain.
     let by = |user: &str, more: &str| format!("- postgresql_user: {{name: {user}, {more}}}\n  become: true\n  become_user: postgres\n");
     bench.engine(&["apply", "--yes"], &by("admin", "state: absent")).expect(0);
     for last in ["role_attr_flags: NOLOGIN", "role_attr_flags: NOSUPERUSER", "state: absent"] {
         let run = bench.engine(&["apply", "--yes"], &by("postgres", last)).expect(3);
         assert!(format!("{}{}", run.out, run.err).contains("is the last superuser who may log in"), "{last}: {}{}", run.out, run.err);
     }
-    // A dump that makes its database cannot be one transaction.
+    // A dump that creates its own database cannot be restored in a single transaction.
     bench.sh("cd /; su postgres -c 'pg_dump -C --clean shop >/var/tmp/whole.sql; dropdb shop; createdb shop; createdb start'");
     let task = restore("").replace("name: shop", "name: start").replace("shop.sql", "whole.sql");
     bench.engine(&["apply", "--yes"], &task).expect(0);

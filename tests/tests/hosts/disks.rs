@@ -1,10 +1,11 @@
-//! What lies on disks and in trees of real hosts stays unless a task says that it may go: devices with data, mounts below a folder, homes.
+//! Data on real hosts is kept unless a task explicitly allows removing it: devices with data,
+//! nested mounts and home directories.
 
 use tests::tasks::Bench;
 
-/// Tasks that are refused by plan and apply alike, with these words.
+/// Asserts that both plan and apply refuse the tasks with this message.
 #[track_caller]
-fn refused(bench: &Bench, tasks: &str, words: &str) {
+fn assert_refused(bench: &Bench, tasks: &str, words: &str) {
     for run in [["plan", "--verbose"], ["apply", "--yes"]] {
         let run = bench.engine(&run, tasks).expect(3);
         let said = format!("{}{}", run.out, run.err);
@@ -15,27 +16,27 @@ fn refused(bench: &Bench, tasks: &str, words: &str) {
 #[test]
 fn devices_with_data_are_taken_only_by_force() {
     let Some(bench) = Bench::new(&["lvm2", "parted", "e2fsprogs"]) else { return };
-    // Loop devices are the machine's own: one may be left of a test that broke off.
+    // Loop devices are shared with this machine, so an interrupted test may have left one attached.
     bench.sh("losetup -d /dev/loop7 2>/dev/null || true");
     bench.sh("truncate -s 64M /var/a.img /var/b.img; mkfs.ext4 -q /var/a.img; losetup /dev/loop7 /var/a.img; ln -s loop7 /dev/second");
     let group = |more: &str| format!("- community.general.lvg: {{vg: data, pvs: [/dev/second]{more}}}\n");
-    refused(&bench, &group(""), "/dev/loop7 is not empty: it holds ext4");
-    refused(&bench, "- filesystem: {dev: /dev/second, fstype: xfs}\n", "already used as ext4");
-    refused(&bench, "- parted: {device: /dev/second, number: 1, state: present}\n", "is not empty");
+    assert_refused(&bench, &group(""), "/dev/loop7 is not empty: it holds ext4");
+    assert_refused(&bench, "- filesystem: {dev: /dev/second, fstype: xfs}\n", "already used as ext4");
+    assert_refused(&bench, "- parted: {device: /dev/second, number: 1, state: present}\n", "is not empty");
     bench.sh("mkdir -p /mnt/a; mount /dev/loop7 /mnt/a");
-    refused(&bench, &group(", force: true"), "it is mounted at /mnt/a");
-    refused(&bench, "- filesystem: {dev: /var/a.img, fstype: ext4, force: true}\n", "it is mounted at /mnt/a");
+    assert_refused(&bench, &group(", force: true"), "it is mounted at /mnt/a");
+    assert_refused(&bench, "- filesystem: {dev: /var/a.img, fstype: ext4, force: true}\n", "it is mounted at /mnt/a");
     bench.sh("umount /mnt/a");
     let plan = bench.settles(&group(", force: true"));
     assert!(plan.out.contains("ext4"), "{}", plan.out);
     assert_eq!(bench.sh("pvs --noheadings -o vg_name"), "data");
-    // LVM may call the device by either name.
+    // LVM may report the device under either name.
     bench.settles(&group(""));
-    refused(&bench, "- filesystem: {dev: /dev/loop7, fstype: ext4}\n", "already used as LVM2_member");
+    assert_refused(&bench, "- filesystem: {dev: /dev/loop7, fstype: ext4}\n", "already used as LVM2_member");
     bench.settles("- community.general.lvg: {vg: data, state: absent}\n");
     bench.sh("losetup -d /dev/loop7; parted -s /var/b.img mklabel gpt mkpart x 1MiB 100%");
-    refused(&bench, "- filesystem: {dev: /var/b.img, fstype: ext4}\n", "a table of partitions (gpt)");
-    refused(&bench, "- parted: {device: /var/b.img, number: 1, state: present, label: msdos}\n", "with 1 partition");
+    assert_refused(&bench, "- filesystem: {dev: /var/b.img, fstype: ext4}\n", "a table of partitions (gpt)");
+    assert_refused(&bench, "- parted: {device: /var/b.img, number: 1, state: present, label: msdos}\n", "with 1 partition");
     bench.settles("- parted: {device: /var/b.img, number: 1, state: present, label: msdos, force: true}\n");
     assert_eq!(bench.sh("blkid -p -o value -s PTTYPE /var/b.img"), "dos");
 }
@@ -46,12 +47,12 @@ fn what_is_mounted_is_what_was_declared() {
     bench.sh("mkdir -p /mnt/data /srv/old /srv/new/in; touch /srv/old/old /srv/new/new");
     let data = |source: &str| format!("- mount: {{path: /mnt/data, src: {source}, fstype: none, opts: bind, state: mounted}}\n");
     bench.settles(&data("/srv/old"));
-    refused(&bench, &data("/srv/none"), "it does not exist");
+    assert_refused(&bench, &data("/srv/none"), "it does not exist");
     bench.settles(&data("/srv/new"));
     assert_eq!(bench.sh("ls -m /mnt/data; grep -c /mnt/data /etc/fstab"), "in, new\n1");
     bench.sh("mount -t tmpfs none /mnt/data");
     bench.engine(&["apply", "--yes"], &data("/srv/new")).expect(0);
-    // What uses it keeps it, and fstab says so.
+    // A busy mount cannot be replaced, and fstab keeps the entry that matches it.
     bench.sh("cd /mnt/data && { setsid sleep 600 >/dev/null 2>&1 & echo $! >/run/user-of-data; }");
     bench.engine(&["apply", "--yes"], &data("/srv/old")).expect(3);
     assert_eq!(bench.sh("grep -c '^/srv/new /mnt/data' /etc/fstab"), "1");
@@ -77,7 +78,7 @@ fn trees_go_without_what_is_mounted_in_them() {
         ("- user: {name: dora, state: absent, remove: true}\n", "/home/dora/share is mounted below it"),
         ("- community.general.archive: {path: /srv/app, dest: /srv/a.tgz, remove: true}\n", "is mounted below it"),
     ] {
-        refused(&bench, tasks, words);
+        assert_refused(&bench, tasks, words);
     }
     assert_eq!(bench.sh("cat /srv/share/photo; id -un dora; ls /srv/a.tgz 2>&1 | grep -c 'No such'"), "precious\ndora\n1");
     bench.sh("umount /srv/app/releases/1/uploads; umount /home/dora/share; mount -t tmpfs none /srv/app; echo x >/srv/app/file");
@@ -85,7 +86,7 @@ fn trees_go_without_what_is_mounted_in_them() {
     let alike = |more: &str| {
         format!("- synchronize: {{src: /srv/from/, dest: /srv/all, delete: true{more}}}\n  delegate_to: \"{{{{ inventory_hostname }}}}\"\n")
     };
-    refused(&bench, &alike(""), "something is mounted at /srv/all/in");
+    assert_refused(&bench, &alike(""), "something is mounted at /srv/all/in");
     bench.engine(&["apply", "--yes"], &alike(", rsync_opts: [--exclude=/in]")).expect(0);
     assert_eq!(bench.sh("cat /srv/all/in/file; ls /srv/all"), "kept\nin");
     bench.settles("- user: {name: dora, state: absent, remove: true}\n");

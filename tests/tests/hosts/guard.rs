@@ -1,4 +1,4 @@
-//! `revert_after` on real hosts: what shuts ssh out is put back, what does not stays.
+//! `revert_after` on real hosts: changes that block ssh are reverted, and others are kept.
 
 use std::time::Duration;
 use tests::{Hosts, Program, soon};
@@ -50,7 +50,7 @@ fn what_shuts_ssh_out_is_put_back() {
     let refused = program(&["plan", "-e", "package=1"]).run().expect(3);
     assert!(refused.out.contains("the package cron cannot be put back"), "{}", refused.out);
 
-    // Killed in the middle: nobody is left to say that all is well.
+    // Kill the controller mid-run, so that it never confirms the change.
     let mut run = std::process::Command::new(tests::program::built("engine"));
     run.args(["apply", "--yes", "-i", "hosts.yaml", "-T", "3", "-e", "port=22", "-e", "time=6s"]).current_dir(folder.path());
     let mut run = run.env("HOME", folder.path()).stderr(std::process::Stdio::null()).spawn().unwrap();
@@ -64,7 +64,8 @@ fn what_shuts_ssh_out_is_put_back() {
     assert_eq!(kept(), "0");
 }
 
-/// Each firewall with what it lets in, and a change of it that shuts ssh out. `SHUT` stands in what makes the difference.
+/// For each firewall, a working configuration and a change that can block ssh. The variables `open`
+/// and `shut` select the ports.
 const FIREWALLS: &str = r#"
 - hosts: all
   become: true
@@ -119,7 +120,7 @@ fn every_firewall_lets_in_again_whom_it_shut_out() {
         let args = ["apply", "--yes", "-i", "hosts.yaml", "-T", "3", "-e", &firewall];
         let run = Program::engine(args, folder.path(), folder.path()).run().expect(code);
         assert_eq!(code == 3, run.err.contains("and put back what was there"), "{}", run.err);
-        // A connection of its own: one that stands tells nothing of a firewall.
+        // Open a new connection, because an established one proves nothing about the firewall.
         let new = ["-F", &hosts.ssh_config().display().to_string(), "-S", "none", "node-0", "true"].map(String::from);
         assert!(std::process::Command::new("ssh").args(new).status().unwrap().success(), "ssh is shut out: {firewall}");
     };
@@ -135,7 +136,7 @@ fn every_firewall_lets_in_again_whom_it_shut_out() {
     assert!(status.contains("Status: active") && status.contains("25/tcp") && !status.contains("22/tcp DENY"), "{status}");
     sh("ufw disable; systemctl enable --now firewalld 2>&1");
 
-    // What is open only until the next start is there afterwards too.
+    // A runtime-only port survives the rollback too.
     sh("firewall-cmd --add-port=8081/tcp");
     apply(0, "firewalld", "open=8080");
     apply(3, "firewalld service", "");
@@ -148,7 +149,8 @@ fn every_firewall_lets_in_again_whom_it_shut_out() {
     let before = rules();
     apply(3, "nftables", "open=80");
     assert_eq!(rules(), before);
-    // The file was changed by somebody else, and a program has rules of its own: what was there is put back all the same.
+    // The rollback also works if the file was edited externally and another program has added its
+    // own rules.
     sh("sed -i 's/22, 80/80/' /etc/nftables.conf; iptables -A INPUT -m recent --name x --rcheck -j DROP");
     apply(3, "nftables alone", "");
     assert_eq!(sh("nft list table inet filter | grep -c 22; iptables -S INPUT | grep -c recent"), "1\n1\n");

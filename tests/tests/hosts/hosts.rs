@@ -1,4 +1,4 @@
-//! The test hosts themselves: what every other case on real hosts relies on.
+//! The test hosts themselves, on which all other tests on real hosts rely.
 
 use std::path::Path;
 use tests::Hosts;

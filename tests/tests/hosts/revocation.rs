@@ -1,4 +1,5 @@
-//! Access that an apply has revoked stays revoked when the controller goes away. Only a real lockout is rolled back.
+//! Access that an apply has revoked stays revoked if the controller disappears. Only a real lockout
+//! is rolled back.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -59,7 +60,8 @@ impl<'a> Apply<'a> {
     }
 
     fn wait_until_reachable(&self) {
-        // A shared connection outlives sshd's listener, so getting in is not enough.
+        // A multiplexed connection outlives sshd's listener, so a successful command alone is not
+        // enough.
         let is_reachable = || self.hosts.run(self.index, "systemctl is-active ssh").unwrap().status.success();
         assert!(soon(|| is_reachable().then_some(())).is_some(), "{}", self.log());
     }
@@ -113,7 +115,7 @@ fn a_real_lockout_is_rolled_back_when_the_controller_is_ended() {
     };
     let killed: Vec<Apply<'_>> = killed.iter().enumerate().map(kill).collect();
 
-    // Only the controller can tell that its own key no longer works.
+    // Only the controller can detect that its own key no longer works.
     let mut terminated = Apply::start(&hosts, 3, "\n    - copy: {dest: /root/.ssh/authorized_keys, content: ''}", "true");
     terminated.signal(Signal::TERM);
     assert_eq!(terminated.process.wait().unwrap().code(), Some(130));

@@ -1,8 +1,8 @@
-//! Services of a real systemd, and the ports by which they are reached.
+//! Services under a real systemd, and their firewall ports.
 
 use tests::{Hosts, Program};
 
-/// A folder with a playbook for the hosts.
+/// A directory with a playbook and an inventory of the hosts.
 struct Site(tempfile::TempDir);
 
 impl Site {
@@ -14,7 +14,7 @@ impl Site {
         Site(folder)
     }
 
-    /// Applies it; what is said of that.
+    /// Applies the playbook and returns stderr.
     fn apply(&self, more: &[&str]) -> String {
         let words = ["apply", "--yes", "-i", "hosts.yaml"].iter().chain(more);
         Program::engine(words, self.0.path(), self.0.path()).run().expect(0).err
@@ -43,7 +43,7 @@ fn unit_files_are_read_when_they_changed_and_only_then() {
     let Some(hosts) = Hosts::for_case(1, &[]) else { return };
     let site = Site::new(&hosts, SERVICE);
     let reads = || hosts.sh(0, "journalctl --sync; journalctl -b --no-pager | grep -c Reloading || :").trim().parse::<u32>().unwrap();
-    // How often it was read anew in an apply.
+    // Applies and returns the number of daemon reloads.
     let apply = || {
         let before = reads();
         site.apply(&[]);
@@ -121,7 +121,7 @@ fn systemd_is_asked_over_the_system_bus_which_is_not_started_for_that() {
     site.apply(&[]);
     assert_eq!(hosts.sh(0, "systemctl is-active app").trim(), "active");
     hosts.sh(0, "timeout 20 sh -c 'until grep -q UnitFileState /root/calls; do sleep 0.05; done'");
-    // Its socket stays, by which the first client would start it.
+    // The D-Bus socket stays active, so the first client would start the bus.
     hosts.sh(0, "systemctl stop watch app dbus.service; systemctl is-active dbus.socket");
     site.apply(&[]);
     assert_eq!(hosts.sh(0, "systemctl is-active app dbus.service || :").split_whitespace().collect::<Vec<_>>(), ["active", "inactive"]);

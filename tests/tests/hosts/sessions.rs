@@ -1,5 +1,5 @@
-//! Login sessions and services that end with all their processes, while a package manager is at work: it comes to its end, and what came of
-//! it is known to the next run.
+//! A login session or service is killed, with all its processes, while a package manager is
+//! running. The package manager still finishes, and the next run sees its result.
 
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -17,12 +17,12 @@ const SITE: &str = r"
       shell: dpkg-query -W slow >>/srv/told
 ";
 
-/// A package whose script takes its time, and tells where it runs.
+/// Builds a package with a slow install script that records its cgroup.
 const PACKAGE: &str = r#"cd "$(mktemp -d)" && mkdir -p slow/DEBIAN && printf 'Package: slow\nVersion: 1\nArchitecture: all\nMaintainer: a <a@example.org>\nDescription: for a test\n' >slow/DEBIAN/control
     printf '#!/bin/sh\ncat /proc/self/cgroup >/srv/begun; sleep 6; touch /srv/done\n' >slow/DEBIAN/postinst; chmod 755 slow/DEBIAN/postinst
     dpkg-deb -b slow /var/cache/slow.deb >/dev/null; rm -r "$PWD"; rm -f /srv/*; dpkg -P slow 2>/dev/null"#;
 
-/// logind ends what a user has left behind, root included.
+/// Configures logind to kill every user's leftover processes, including root's.
 const STRICT: &str = "mkdir -p /etc/systemd/logind.conf.d; \
     printf '[Login]\nKillUserProcesses=yes\nKillExcludeUsers=\n' >/etc/systemd/logind.conf.d/strict.conf; systemctl restart systemd-logind";
 
@@ -58,7 +58,7 @@ fn package_managers_outlive_the_session_and_the_service_that_began_them() {
     Program::engine(["apply", "--yes", "--resume", "-i", "hosts.yaml"], folder.path(), folder.path()).run().expect(0);
     told("the end of the session");
 
-    // The same host applies to itself, as a service.
+    // Repeat with the host applying to itself from a service.
     hosts.sh(0, PACKAGE);
     std::fs::copy(tests::program::built("engine"), hosts.root(0).join("usr/local/bin/engine")).unwrap();
     std::fs::write(hosts.root(0).join("srv/site.yaml"), SITE).unwrap();

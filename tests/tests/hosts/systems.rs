@@ -1,5 +1,5 @@
-//! System modules on real hosts against the real thing: packet filters that filter, file systems that are mounted, users who
-//! log in, jobs that run, packages that come and go, machines that reboot.
+//! System modules on real hosts, checked by their real effects: packet filters, mounted file
+//! systems, logins, cron jobs, packages and reboots.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -16,7 +16,7 @@ fn accepts(bench: &Bench, port: u16) -> bool {
     TcpStream::connect_timeout(&address, Duration::from_secs(1)).is_ok()
 }
 
-/// Something that listens on a port.
+/// Starts a service that listens on `port`.
 fn listen(bench: &Bench, port: u16) {
     let unit = "[Socket]\\nListenStream=%s\\nAccept=yes\\n";
     bench.sh(&format!("printf '{unit}' {port} >/etc/systemd/system/greet.socket"));
@@ -93,7 +93,7 @@ fn file_systems_are_made_and_mounted() {
         assert_eq!(bench.sh(&format!("findmnt -no FSTYPE /mnt/{kind}")), kind);
         assert!(bench.sh(&format!("findmnt -no OPTIONS /mnt/{kind}")).contains("noatime"));
     }
-    // Another reboot of the host must find them where fstab says.
+    // After a reboot, the file systems must be mounted from fstab.
     let reboot = "- reboot: {reboot_timeout: 120}\n- command: cat /mnt/{{ item }}/kept\n  loop: [ext4, xfs]\n";
     let boot = bench.sh("cat /proc/sys/kernel/random/boot_id");
     bench.engine(&["apply", "--yes"], reboot).expect(0);
@@ -175,12 +175,12 @@ fn users_log_in_and_their_jobs_run() {
     bench.settles(&clone("main"));
     assert_eq!(bench.sh("cat /srv/app/f"), "2");
 
-    // Cron starts jobs with the minute.
+    // Cron starts jobs on the minute.
     while started.elapsed() < Duration::from_secs(75) && bench.sh("cat /tmp/told 2>/dev/null || true").is_empty() {
         std::thread::sleep(Duration::from_secs(1));
     }
     assert_eq!(bench.sh("cat /tmp/told"), "dora", "the job did not run");
-    // A user who is still at work cannot be removed.
+    // A user with running processes cannot be removed.
     soon(|| bench.sh("pgrep -u dora || true").is_empty().then_some(()));
     bench.settles("- cron: {name: tell, user: dora, state: absent}\n- user: {name: dora, state: absent, remove: true}\n");
     assert_eq!(login("id -un"), "");
@@ -219,7 +219,7 @@ fn packages_come_and_go() {
     bench.settles("- apt: {name: one=1.0, allow_downgrade: true}\n- dpkg_selections: {name: one, selection: hold}\n");
     assert_eq!((version(), bench.sh("apt-mark showhold")), ("1.0 installed".to_owned(), "one".to_owned()));
     let gone = "- dpkg_selections: {name: one, selection: install}\n- apt: {name: [one, two], state: absent}\n";
-    // A plan does not fail for what is held now; removing a package is another selection.
+    // A current hold does not fail the plan. Removing a package changes its selection again.
     bench.engine(&["plan"], gone).expect(0);
     bench.engine(&["apply", "--yes"], gone).expect(0);
     assert_eq!((version(), bench.sh("ls /etc/one.conf")), ("1.0 config-files".to_owned(), "/etc/one.conf".to_owned()));
@@ -265,7 +265,7 @@ fn what_goes_on_alone_survives_a_lost_connection() {
 "#;
     bench.engine(&["apply", "--yes"], start).expect(0);
     let config = bench.hosts.ssh_config();
-    // Every process of the connection ends, on both sides.
+    // End the connection's processes on both sides.
     let _ = Command::new("ssh").arg("-F").arg(&config).args(["-O", "exit", "node-0"]).output();
     bench.hosts.unplug(0).unwrap();
     std::thread::sleep(Duration::from_secs(1));

@@ -1,7 +1,9 @@
-//! Runs over a bus of three servers, with hosts in two networks and two workers in each, while something fails on the way: another
-//! controller goes on where the first one stopped, by itself if that one has died, and each task is done once on every host.
+//! Fault injection for runs over a three-server bus, with two sites of two workers each. A second
+//! controller resumes where the first stopped, automatically if the first died, and each task runs
+//! exactly once on every host.
 //!
-//! By itself the case takes a few of its moments by chance; `ENGINE_FAULTS` names others: `all`, or numbers with commas, e.g. `7,12`.
+//! By default, the test picks a few fault points at random. Set `ENGINE_FAULTS` to `all` or to a
+//! comma-separated list such as `7,12`.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -11,23 +13,23 @@ use tests::bus::{Bus, Running};
 use tests::{Hosts, Program, program};
 
 const MOMENTS: usize = 60;
-const FEW: usize = 3;
+const DEFAULT_SAMPLE_SIZE: usize = 3;
 const TASKS: usize = 10;
 const WORKERS: [(&str, &str); 4] = [("west-1", "west"), ("west-2", "west"), ("east-1", "east"), ("east-2", "east")];
 const CONTROLLERS: [&str; 2] = ["desk", "other"];
 
-/// What fails.
+/// The components that can fail.
 const FAULTS: [&str; 5] = ["a worker", "the controller", "a server of the bus", "the way to a host", "the way to a host, for long"];
 
 struct Fleet {
     hosts: Hosts,
     bus: Bus,
     workers: Vec<Option<Running>>,
-    /// The other controller waits for runs that it may take up.
+    /// The second controller, which waits for runs to take over.
     _standby: Running,
 }
 
-/// What the other controller does.
+/// The standby controller's jobs.
 const JOBS: &str = "jobs:\n  - {name: others, every: 5s, take_over: true}\n";
 
 impl Fleet {
@@ -40,10 +42,11 @@ impl Fleet {
             let name = format!("    node-{index}:\n");
             inventory = inventory.replace(&name, &format!("{name}      engine_site: {site}\n"));
         }
-        // What runs on a host ends with the connection, and is begun anew: it counts once it has come to its end.
+        // A running command dies with its connection and is restarted, so it writes its mark only
+        // at the end.
         let mark = |number: usize| format!("    - shell: sleep 0.3; echo {number} >>/srv/marks\n");
         let tasks: String = (0..TASKS).map(mark).collect();
-        // Each has a clone of the same repository.
+        // Each controller has a clone of the same repository.
         for folder in CONTROLLERS.map(|controller| bus.path(controller).join("shop")) {
             std::fs::create_dir(&folder).unwrap();
             std::fs::write(folder.join("hosts.yaml"), &inventory).unwrap();
@@ -78,8 +81,9 @@ impl Fleet {
         std::fs::read_to_string(self.hosts.root(index).join("srv/marks")).unwrap_or_default()
     }
 
-    /// How the run ended that the other controller took up by itself, and what it told since it had told `heard`.
-    fn taken_up(&self, heard: &str) -> (Option<i32>, String) {
+    /// Waits for the standby to take over and finish a run. Returns the exit code and the standby's
+    /// output after the prefix `heard`.
+    fn wait_for_takeover(&self, heard: &str) -> (Option<i32>, String) {
         let began = Instant::now();
         loop {
             let said = self.bus.said(CONTROLLERS[1])[heard.len()..].to_owned();
@@ -91,7 +95,7 @@ impl Fleet {
         }
     }
 
-    /// Has something fail while tasks run. What is wrong in the end.
+    /// Injects a fault during a run, and returns a description of anything that went wrong.
     fn fail_at(&mut self, moment: usize) -> Option<String> {
         let began = Instant::now();
         (0..4).for_each(|index| drop(self.hosts.sh(index, "rm -f /srv/marks")));
@@ -120,7 +124,7 @@ impl Fleet {
         let mut said = std::fs::read_to_string(self.bus.path(CONTROLLERS[0]).join("said")).unwrap();
         let mut last = code;
         if moment % FAULTS.len() == 1 {
-            let taken = self.taken_up(&heard);
+            let taken = self.wait_for_takeover(&heard);
             said += &format!("\nthen, by itself:\n{}", taken.1);
             last = taken.0;
         } else if code != Some(0) {
@@ -137,20 +141,20 @@ impl Fleet {
         let wrong: Vec<String> =
             (0..4).map(|index| self.marks(index)).filter(|marks| *marks != once).map(|marks| marks.replace('\n', " ")).collect();
         eprintln!("moment {moment}, {fault}: exit {code:?}, then {last:?}, {} wrong, {:.0} s", wrong.len(), began.elapsed().as_secs_f64());
-        // Nobody has to do something about the others, and nobody else has begun to.
+        // The other faults must need neither intervention nor a takeover.
         let alone = code == Some(0) || matches!(moment % FAULTS.len(), 1 | 4);
         let alone = alone && (moment % FAULTS.len() == 1 || !self.bus.said(CONTROLLERS[1])[heard.len()..].contains("goes on here"));
         (last != Some(0) || !alone || !wrong.is_empty()).then(|| format!("moment {moment}, {fault}: {last:?} {wrong:?}\n{said}"))
     }
 }
 
-fn chosen() -> Vec<usize> {
+fn selected_moments() -> Vec<usize> {
     match std::env::var("ENGINE_FAULTS").unwrap_or_default().as_str() {
         "all" => (0..MOMENTS).collect(),
         "" => {
             let seed = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().subsec_nanos() as usize / 1000;
-            // Not those that take a minute.
-            (0..FEW).map(|at| (seed + at * (MOMENTS / FEW + 1)) % MOMENTS).map(|moment| moment - usize::from(moment % 5 == 4)).collect()
+            // Skip the faults that take a minute.
+            (0..DEFAULT_SAMPLE_SIZE).map(|at| (seed + at * (MOMENTS / DEFAULT_SAMPLE_SIZE + 1)) % MOMENTS).map(|moment| moment - usize::from(moment % 5 == 4)).collect()
         }
         some => some.split(',').map(|number| number.parse().unwrap()).collect(),
     }
@@ -159,7 +163,7 @@ fn chosen() -> Vec<usize> {
 #[test]
 fn whatever_fails_on_the_way_each_task_is_done_once() {
     let Some(mut fleet) = Fleet::new() else { return };
-    let moments = chosen();
+    let moments = selected_moments();
     eprintln!("moments (ENGINE_FAULTS): {moments:?}");
     let wrong: Vec<String> = moments.into_iter().filter_map(|moment| fleet.fail_at(moment)).collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));

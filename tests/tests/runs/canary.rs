@@ -1,5 +1,6 @@
-//! Secrets given to every module, in every argument that takes a text: nobody is shown one, and none stands in the command line of a process
-//! or in a log, but for what is a name by its meaning. `ENGINE_PART=2/4` tries the second of each four modules.
+//! Passes canary secrets to every string argument of every module. No secret may appear in any
+//! output, nor in a process's command line or a log unless the argument is inherently public, such
+//! as a name. `ENGINE_PART=2/4` tests the second of every four modules.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -11,18 +12,21 @@ use tests::hosts::CAROLS_PASSWORD;
 use tests::program::built;
 use tests::{Hosts, Program};
 
-/// What every secret starts with.
+/// The prefix of every secret.
 const MARK: &str = "c4nary";
 
-/// Programs that modules work through and that the hosts lack: each says nothing, and that all is well.
+/// Programs that modules call but the hosts lack. Each is replaced with a stub that succeeds
+/// silently.
 const STAND_INS: &str = "docker podman helm kubectl virsh gluster mysql psql npm pip3 gem composer supervisorctl semanage svn rpm dnf zypper \
     apk pacman locale-gen parted vgs lvs pvs mkfs.ext4 a2enmod udevadm nmcli ovs-vsctl rabbitmqctl rabbitmq-plugins mongosh";
 
-/// What steers the run, whose words are no texts, and what ends the host.
-const LEFT_OUT: [&str; 5] = ["import_", "include", "meta", "assert", "reboot"];
+/// Modules to skip: those that control the run and take no plain strings, and those that would take
+/// the host down.
+const SKIPPED_MODULES: [&str; 5] = ["import_", "include", "meta", "assert", "reboot"];
 
-/// What may stand in command lines and logs, and why: `MODULE.ARGUMENT`, `*` for any.
-const NAMES: [(&str, &str); 4] = [
+/// Arguments that may appear in command lines and logs, grouped by reason. Each is
+/// `MODULE.ARGUMENT`, with `*` as a wildcard.
+const PUBLIC_ARGUMENTS: [(&str, &str); 4] = [
     (
         "says which one is meant, or where it is",
         "*.name *.path *.dest *.file *.fstab *.own_copy *.prefix *.suffix *.sysctl_file *.config *.divert *.holder *.node *.nodes *.vhost \
@@ -43,8 +47,8 @@ const NAMES: [(&str, &str); 4] = [
     ),
 ];
 
-/// What is run on each host, one after the other.
-const LINES: [&str; 10] = [
+/// The commands to run on each host, in order.
+const COMMANDS: [&str; 10] = [
     "engine plan $with -vvv --out plan.json",
     "engine show plan.json",
     "engine show plan.json --format json",
@@ -57,21 +61,21 @@ const LINES: [&str; 10] = [
     "engine history $way",
 ];
 
-/// Where programs leave what they say, for others or for later.
-const PLACES: &str = "/var/lib/engine /var/log /run /tmp /var/tmp /root/.cache plan.json done.html";
+/// The paths where programs leave logs, state and reports.
+const SEARCHED_PATHS: &str = "/var/lib/engine /var/log /run /tmp /var/tmp /root/.cache plan.json done.html";
 
 #[test]
 fn secrets_are_shown_to_nobody() {
     let (part, of) = tests::part();
-    // Each host takes half of all modules, since that takes half the time.
+    // Split the modules between two hosts to halve the run time.
     let count = if of == 1 { 2 } else { 1 };
     let Some(hosts) = Hosts::for_case(count, &["strace", "git"]) else { return };
     let home = tempfile::tempdir().unwrap();
     let known = Program::engine(["modules", "--json"], home.path(), home.path()).run().expect(0).out;
     let known: Vec<Value> = serde_json::from_str(&known).unwrap();
     let mut known: Vec<&Value> =
-        known.iter().filter(|m| !LEFT_OUT.iter().any(|name| m["name"].as_str().unwrap().starts_with(name))).collect();
-    // After these, plans know less of what they find.
+        known.iter().filter(|m| !SKIPPED_MODULES.iter().any(|name| m["name"].as_str().unwrap().starts_with(name))).collect();
+    // Run these modules last, because they make the rest of a plan less certain.
     known.sort_by_key(|module| matches!(module["name"].as_str(), Some("command" | "shell" | "script" | "raw" | "expect")));
     let modules: Vec<&Value> =
         known.into_iter().enumerate().filter(|(number, _)| number % of == part - 1).map(|(_, module)| module).collect();
@@ -84,7 +88,7 @@ fn secrets_are_shown_to_nobody() {
     });
 }
 
-/// Gives secrets to modules on a host, and looks for them.
+/// Passes secrets to modules on one host and searches for leaks.
 fn try_all(hosts: &Hosts, index: usize, modules: &[&Value]) {
     let root = hosts.root(index);
     std::fs::create_dir_all(root.join("srv/case/group_vars/all")).unwrap();
@@ -92,12 +96,12 @@ fn try_all(hosts: &Hosts, index: usize, modules: &[&Value]) {
     let (mut hidden, mut plain, mut given) = (Map::new(), Map::new(), BTreeMap::new());
     let mut tasks: Vec<Value> = modules.iter().flat_map(|module| tasks(module, &mut hidden, &mut plain, &mut given)).collect();
     tasks.push(json!({"git": {"repo": "http://me:{{ door }}@127.0.0.1:9/app", "dest": "/srv/app"}}));
-    // The history names the host, which must not go on by a secret.
+    // The history records the hostname, so reset it to a value that is not secret.
     tasks.push(json!({"hostname": {"name": "here"}}));
     hidden.insert("door".into(), CAROLS_PASSWORD.into());
     write("group_vars/all/hidden.json", hidden.into());
     write("group_vars/all/plain.json", plain.into());
-    // Logins have passwords, too, and so have addresses.
+    // Login passwords, like those in URLs, must not leak either.
     let there = json!({"hosts": "there", "gather_facts": false, "become": true, "tasks": [{"command": "id -u"}]});
     write("site.json", json!([there, {"hosts": "here", "gather_facts": false, "ignore_errors": true, "tasks": tasks}]));
     let login = json!({"ansible_host": "127.0.0.1", "ansible_user": "carol", "ansible_password": "{{ door }}",
@@ -116,36 +120,37 @@ fn try_all(hosts: &Hosts, index: usize, modules: &[&Value]) {
     run("engine vault encrypt --vault-password-file hosts.json group_vars/all/hidden.json");
 
     let mut shown = Vec::new();
-    for line in LINES {
+    for line in COMMANDS {
         let said = run(line);
-        let found = said.lines().filter(|line| !named(line, &given).is_empty() || line.contains(CAROLS_PASSWORD));
-        shown.extend(found.map(|found| format!("{line}: {} {}", named(found, &given).join(" "), &found[..found.len().min(200)])));
+        let found = said.lines().filter(|line| !leaked_arguments(line, &given).is_empty() || line.contains(CAROLS_PASSWORD));
+        shown.extend(found.map(|found| format!("{line}: {} {}", leaked_arguments(found, &given).join(" "), &found[..found.len().min(200)])));
     }
     assert_eq!(shown, Vec::<String>::new());
-    let kept = run(&format!("cat trace; journalctl; grep -rhiaE '{MARK}|{CAROLS_PASSWORD}' {PLACES}"));
+    let kept = run(&format!("cat trace; journalctl; grep -rhiaE '{MARK}|{CAROLS_PASSWORD}' {SEARCHED_PATHS}"));
     assert!(kept.matches("execve(").count() > 100 && !kept.contains(CAROLS_PASSWORD));
-    let is_name = |what: &str| NAMES.iter().flat_map(|(_, names)| names.split(' ')).any(|name| fits(name, what));
-    let kept: BTreeSet<&str> = kept.lines().flat_map(|line| named(line, &given)).filter(|what| !is_name(what)).collect();
+    let is_name = |what: &str| PUBLIC_ARGUMENTS.iter().flat_map(|(_, names)| names.split(' ')).any(|name| matches_pattern(name, what));
+    let kept: BTreeSet<&str> = kept.lines().flat_map(|line| leaked_arguments(line, &given)).filter(|what| !is_name(what)).collect();
     assert_eq!(kept, BTreeSet::new(), "in command lines, files or logs");
 }
 
-/// The arguments whose secrets a text holds.
-fn named<'a>(text: &str, given: &'a BTreeMap<String, String>) -> Vec<&'a str> {
+/// Returns the arguments whose secrets occur in `text`.
+fn leaked_arguments<'a>(text: &str, given: &'a BTreeMap<String, String>) -> Vec<&'a str> {
     let text = text.to_lowercase();
     let words = text.match_indices(MARK).filter_map(|(at, _)| text.get(at..at + MARK.len() + 16));
     words.filter_map(|word| given.get(word)).map(String::as_str).collect()
 }
 
-/// Whether a pattern such as `*.name` is for an argument.
-fn fits(pattern: &str, what: &str) -> bool {
+/// Whether a pattern such as `*.name` matches an argument.
+fn matches_pattern(pattern: &str, what: &str) -> bool {
     match pattern.split_once('*') {
         Some((start, end)) => what.starts_with(start) && what.ends_with(end),
         None => pattern == what,
     }
 }
 
-/// A task for each argument of a module that takes texts: an example of the module with a secret there. Passwords are secret by themselves,
-/// others since they were encrypted, or since the task says so.
+/// Builds a task for each string argument of a module: the module's example, with a secret in that
+/// argument. Passwords are secret by themselves; other values are secret because they are encrypted
+/// or because the task has `no_log`.
 fn tasks(
     module: &Value,
     hidden: &mut Map<String, Value>,
@@ -163,14 +168,15 @@ fn tasks(
         let (kind, argument) = (argument["type"].as_str().unwrap_or_default(), argument["name"].as_str().unwrap());
         let is_password = kind == "string" && argument.contains("password");
         let is_name = kind == "path" || ["path", "dest", "name"].contains(&argument);
-        // Whose a file is others find out by looking at it.
+        // Other tasks can discover a file's owner by inspecting the file.
         let is_found = is_name || ["owner", "group"].contains(&argument);
         let (secrets, list) = if is_password || !is_found && number % 2 == 1 { (&mut *plain, "plain") } else { (&mut *hidden, "hidden") };
         let key = format!("{list}_{name}__{argument}");
         let value = json!(format!("{{{{ {key} }}}}"));
-        // Within the folder of the case, messages would tell of files by these names.
+        // Use paths outside the test's directory, where messages would mention files with these
+        // names.
         let place = if is_name && argument != "name" { "/srv/" } else { "" };
-        // Nothing like another one, so that no message asks whether that was meant.
+        // Make the secrets dissimilar, so that no "did you mean" hint suggests another one.
         let digits: String = Sha256::digest(&key).iter().take(8).map(|byte| format!("{byte:02x}")).collect();
         secrets.insert(key, format!("{place}{MARK}{digits}").into());
         given.insert(format!("{MARK}{digits}"), format!("{name}.{argument}"));
@@ -181,13 +187,13 @@ fn tasks(
         };
         let mut args = example.clone();
         args[argument] = value;
-        // Keys as long as usual ones take a processor seconds, and hide no secret better.
+        // Keys of the usual size take seconds to generate and make no difference to this test.
         if name.starts_with("openssl") && module["arguments"].as_array().into_iter().flatten().any(|other| other["name"] == "size") {
             args["size"] = json!(1024);
         }
         tasks.push(json!({"name": format!("{name} {argument}"), name: args, "timeout": 5, "no_log": list == "plain" && !is_password}));
     }
-    // `no_log` hides a task, not what others find of it.
+    // Run `no_log` tasks last: `no_log` hides a task, but not what later tasks see of its effects.
     tasks.sort_by_key(|task| task["no_log"] == true);
     tasks
 }

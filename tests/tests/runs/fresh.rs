@@ -1,5 +1,5 @@
-//! Plans of fresh hosts read like the finished host: usual playbooks show every text that they will write, and what a plan says of random
-//! tasks after random packages is what their apply does.
+//! Plans for fresh hosts describe the finished host: typical playbooks show all the text that they
+//! will write, and the plan for random tasks and packages matches their apply.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -9,7 +9,7 @@ use std::path::Path;
 use tests::tree::State;
 use tests::{Hosts, Program, program};
 
-/// What becomes of each task of a saved plan on the one host that it is for.
+/// Iterates over the tasks of a single-host saved plan, each with its result.
 fn rows(plan: &Value) -> impl Iterator<Item = (&Value, &Value)> {
     let tasks = plan["plays"].as_array().unwrap().iter().flat_map(|play| play["tasks"].as_array().unwrap());
     tasks.flat_map(|task| task["hosts"].as_object().unwrap().values().map(move |row| (task, row)))
@@ -19,7 +19,7 @@ fn changes(row: &Value) -> impl Iterator<Item = &Value> {
     row["changes"].as_array().into_iter().flatten()
 }
 
-/// The lines that a playbook writes as they stand there: those with templates in them become others.
+/// Returns the literal lines that a playbook writes, excluding those with templates.
 fn lines_to_write(playbook: &Value) -> Vec<String> {
     let tasks = playbook.as_array().unwrap().iter().flat_map(|play| play["tasks"].as_array().unwrap());
     let texts = tasks.flat_map(|task| {
@@ -61,7 +61,7 @@ fn usual_playbooks_show_what_they_will_write() {
     assert!(unknown.len() * 10 <= all, "{} of {all} are known after apply:\n{}", unknown.len(), unknown.join("\n"));
 }
 
-/// Numbers that look random, the same for the same seed.
+/// A seeded random number generator.
 struct Dice(u64);
 
 impl Dice {
@@ -75,7 +75,8 @@ impl Dice {
     }
 }
 
-/// Packages that need one another and bring files, folders, units, accounts and settings, some of them where others have theirs.
+/// Builds interdependent packages with files, directories, units, accounts and configuration, some
+/// of them in each other's directories.
 const PACKAGES: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
 make() { # NAME NEEDS FILES…: a file that ends with / is a folder
   name=$1 needs=$2; shift 2; mkdir -p $name/DEBIAN
@@ -96,7 +97,7 @@ for deb in *.deb; do dpkg-deb -f $deb; echo "Filename: ./$deb"; echo "Size: $(st
 echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.list
 apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 update"#;
 
-/// Paths that packages bring, that only tasks make, and that both may.
+/// Paths created by packages, by tasks only, or by either.
 const FILES: [&str; 9] = [
     "/etc/plum/plum.conf",
     "/etc/plum/conf.d/own.conf",
@@ -110,7 +111,7 @@ const FILES: [&str; 9] = [
 ];
 const FOLDERS: [&str; 5] = ["/etc/plum", "/etc/plum/conf.d", "/var/lib/plum", "/var/lib/quince", "/srv/data"];
 
-/// A task of a random playbook.
+/// Generates a random task.
 fn task(dice: &mut Dice, number: usize) -> Value {
     let file = dice.one_of(&FILES);
     let text = ["size = 1\n", "size = 2\n", "from = plum\nsize = 1\n"][dice.throw(3)];
@@ -127,14 +128,14 @@ fn task(dice: &mut Dice, number: usize) -> Value {
         12 => json!({"systemd": {"name": dice.one_of(&["plum", "quince-worker"]), "state": "started", "enabled": true}}),
         _ => json!({"file": {"src": dice.one_of(&FILES), "dest": "/srv/link", "state": "link", "force": true}}),
     };
-    // Where a package is missing that the task builds on, it fails, and the others go on.
+    // A task fails if a package that it needs is missing; the other tasks continue.
     task["name"] = json!(format!("task {number}"));
     task["ignore_errors"] = json!(true);
     task
 }
 
-/// What only the packages' scripts and the system itself write.
-const OF_PACKAGES: [&str; 12] = [
+/// Paths written only by package scripts and the system itself.
+const IGNORED_PATHS: [&str; 12] = [
     "root/.cache",
     "var/lib/engine",
     "var/lib/dpkg",
@@ -168,7 +169,7 @@ fn what_a_plan_says_of_random_tasks_is_what_their_apply_does() {
         let tasks: Vec<Value> = (0..12).map(|number| task(&mut dice, number)).collect();
         write("site.yaml", format!("{:#}", json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}])));
         hosts.run(0, clean).unwrap();
-        let before = State::of(&hosts, 0, &OF_PACKAGES).lasting();
+        let before = State::of(&hosts, 0, &IGNORED_PATHS).lasting();
         let planned = engine(&["plan", "-i", "hosts.yaml", "site.yaml", "--out", "plan.json"]);
         let plan: Value = serde_json::from_str(&std::fs::read_to_string(folder.path().join("plan.json")).unwrap()).unwrap();
         let applied = engine(&["apply", "--yes", "plan.json"]);
@@ -178,19 +179,19 @@ fn what_a_plan_says_of_random_tasks_is_what_their_apply_does() {
             tell(format!("the reviewed plan ended with {}", applied.code));
             continue;
         }
-        let changed = before.changes(&State::of(&hosts, 0, &OF_PACKAGES).lasting());
-        for why in unlike(&plan, &changed, hosts.root(0)) {
+        let changed = before.changes(&State::of(&hosts, 0, &IGNORED_PATHS).lasting());
+        for why in plan_mismatches(&plan, &changed, hosts.root(0)) {
             tell(why);
         }
     }
     assert!(wrong.is_empty(), "{} faults:\n{}", wrong.len(), wrong.join("\n\n"));
 }
 
-/// Where a host is not as a plan said that it would be.
-fn unlike(plan: &Value, changed: &[String], root: &Path) -> Vec<String> {
+/// Lists the ways in which the host differs from what the plan predicted.
+fn plan_mismatches(plan: &Value, changed: &[String], root: &Path) -> Vec<String> {
     let (mut texts, mut named, mut open) = (BTreeMap::new(), Vec::new(), false);
     for (_, row) in rows(plan) {
-        // What comes later and is not known may change any of them.
+        // A later task with unknown effects may change any of the files.
         if row["status"] == "unknown" {
             (texts, open) = (BTreeMap::new(), true);
         }
@@ -198,7 +199,7 @@ fn unlike(plan: &Value, changed: &[String], root: &Path) -> Vec<String> {
             let name = change["name"].as_str().unwrap();
             named.push(name);
             let content = change["fields"].as_array().into_iter().flatten().find(|field| field["name"] == "content");
-            // What is written last stays.
+            // The last write wins.
             texts.insert(name, content.and_then(|field| field["after"].as_str()).filter(|_| change["action"] != "delete"));
         }
     }
@@ -216,7 +217,7 @@ fn unlike(plan: &Value, changed: &[String], root: &Path) -> Vec<String> {
         own.flat_map(|list| std::fs::read_to_string(list).unwrap().lines().map(String::from).collect::<Vec<_>>()).collect();
     let of_accounts = ["/etc/passwd", "/etc/group", "/etc/shadow", "/etc/gshadow", "/etc/subuid", "/etc/subgid"];
     for line in changed.iter().filter(|_| !open) {
-        // dpkg puts its own settings beside those that a task wrote before it.
+        // dpkg writes its version of a configuration file next to one that a task created earlier.
         let path = line[2..].split_once(": ").map_or(&line[2..], |(path, _)| path);
         let path = path.strip_suffix(".dpkg-dist").unwrap_or(path);
         let is_told = of_accounts.contains(&path) || named.contains(&path) || brought.iter().any(|brought| brought == path);

@@ -1,4 +1,5 @@
-//! A host gets the core agent first, and the full one takes over in the middle of a run: nothing that the run has done or planned is lost.
+//! A host starts with the core agent, and the full agent takes over mid-run without losing anything
+//! that the run has done or planned.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -7,23 +8,23 @@ use std::time::{Duration, Instant};
 use tests::program::built;
 use tests::{Hosts, Program, Run};
 
-/// A host, and a folder to apply from with both agents in it.
-struct Desk {
+/// A host, and a working directory that contains both agents.
+struct Fixture {
     hosts: Hosts,
     folder: tempfile::TempDir,
 }
 
-impl Desk {
-    fn new() -> Option<Desk> {
+impl Fixture {
+    fn new() -> Option<Fixture> {
         let (hosts, folder) = (Hosts::for_case(1, &[])?, tempfile::tempdir().unwrap());
         std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
         for agent in ["engine-agent", "engine-core-agent"] {
             std::fs::copy(built(agent), folder.path().join(format!("{agent}-{}", std::env::consts::ARCH))).unwrap();
         }
-        Some(Desk { hosts, folder })
+        Some(Fixture { hosts, folder })
     }
 
-    /// Writes the playbook, and takes all agents off the host.
+    /// Writes the playbook and removes all agents from the host.
     fn begin(&self, tasks: &str) {
         std::fs::write(self.folder.path().join("site.yaml"), format!("- hosts: all\n  gather_facts: false\n  tasks:{tasks}")).unwrap();
         self.sh("rm -rf .cache/engine");
@@ -38,7 +39,7 @@ impl Desk {
         self.hosts.sh(0, line)
     }
 
-    /// Which agents the host has.
+    /// Lists the agents that the host has.
     fn agents(&self) -> Vec<&'static str> {
         let sizes = self.sh("stat -c %s .cache/engine/agent-*");
         let has = |name: &&str| sizes.lines().any(|size| size == built(name).metadata().unwrap().len().to_string());
@@ -56,7 +57,7 @@ impl Desk {
 
 const BOTH: [&str; 2] = ["engine-core-agent", "engine-agent"];
 
-/// `ini_file` is no core module.
+/// `ini_file` is not in the core agent.
 const TASKS: &str = r#"
     - shell: echo $PPID >>/srv/process
       changed_when: false
@@ -72,7 +73,7 @@ const TASKS: &str = r#"
 
 #[test]
 fn the_full_agent_goes_on_with_plans_and_runs_where_the_core_agent_stopped() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(desk) = Fixture::new() else { return };
     desk.begin("\n    - stat: {path: /srv}");
     for _ in 0..2 {
         desk.engine(&["plan"]).expect(0);
@@ -104,7 +105,7 @@ fn the_full_agent_goes_on_with_plans_and_runs_where_the_core_agent_stopped() {
 
 #[test]
 fn a_run_that_fails_before_and_after_a_handover_is_resumed() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(desk) = Fixture::new() else { return };
     let tasks = "
     - shell: echo once >>/srv/log
     - file: {path: /srv/first, state: file}
@@ -125,7 +126,7 @@ fn a_run_that_fails_before_and_after_a_handover_is_resumed() {
 
 #[test]
 fn tasks_may_spoil_the_folder_of_the_agent_but_a_damaged_one_is_not_started() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(desk) = Fixture::new() else { return };
     for spoils in ["rm -r .cache/engine", "mount -B -o ro .cache/engine .cache/engine", "mount -B -o noexec .cache/engine .cache/engine"] {
         let job = "{ini_file: {path: /srv/ini, option: a, value: 1}, async: 60, poll: 1}";
         desk.begin(&format!("\n    - shell: cd; {spoils}\n    - find: {{paths: /srv}}\n    - {job}"));
@@ -140,7 +141,7 @@ fn tasks_may_spoil_the_folder_of_the_agent_but_a_damaged_one_is_not_started() {
 
 #[test]
 fn the_lock_and_the_way_back_in_outlast_a_handover() {
-    let Some(desk) = Desk::new() else { return };
+    let Some(desk) = Fixture::new() else { return };
     desk.begin(
         "
     - copy: {dest: /etc/ssh/sshd_config.d/who.conf, content: AllowUsers nobody}

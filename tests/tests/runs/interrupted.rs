@@ -1,9 +1,10 @@
-//! An apply of thirty varied tasks is broken off at forty moments, in every way in which that happens: the next one brings the host to where
-//! one that nobody disturbed has brought it, and leaves nothing beside it.
+//! Interrupts an apply of thirty varied tasks at forty points, with every kind of interruption. The
+//! next apply must leave the host in the same state as an undisturbed apply, with no leftovers.
 //!
-//! `tests/run` takes a quarter of the moments, so that four commits have had them all; `tests/run --all` takes all at once. By itself the case
-//! takes a few by chance, and prints which. `ENGINE_PART=2/4` asks for a part; `ENGINE_MOMENTS` for `all`, a count, or numbers with commas, e.g.
-//! `ENGINE_MOMENTS=7,12`.
+//! `tests/run` covers a quarter of the points, so four commits cover them all; `tests/run --all`
+//! covers all at once. Run directly, the test picks a few at random and prints them.
+//! `ENGINE_PART=2/4` selects a shard. `ENGINE_MOMENTS` takes `all`, a count, or a comma-separated
+//! list such as `7,12`.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -14,11 +15,11 @@ use std::time::{Duration, Instant};
 use tests::tree::State;
 use tests::{Hosts, Program, Run};
 
-/// How many moments there are, and how many are taken by chance.
+/// The number of interruption points, and how many are picked at random by default.
 const MOMENTS: usize = 40;
-const FEW: usize = 3;
+const DEFAULT_SAMPLE_SIZE: usize = 3;
 
-/// How many hosts are disturbed at a time: most of what they do is to wait.
+/// How many hosts are tested in parallel. They spend most of their time waiting.
 const HOSTS: usize = 4;
 
 const SITE: &str = r##"
@@ -83,20 +84,20 @@ const SITE: &str = r##"
       shell: dpkg-query -W 'demo-*' >/srv/app/data/packages
 "##;
 
-/// Two packages whose scripts take their time.
+/// Builds two packages with slow install scripts.
 const PACKAGES: &str = r#"cd "$(mktemp -d)" && for p in demo-one demo-two; do mkdir -p $p/DEBIAN $p/etc $p/usr/share/$p; echo a=1 >$p/etc/$p.conf
     head -c 2000000 /dev/zero >$p/usr/share/$p/data; echo /etc/$p.conf >$p/DEBIAN/conffiles
     printf '#!/bin/sh\nsleep 0.7; echo %s >/usr/local/%s\n' $p $p >$p/DEBIAN/postinst; chmod 755 $p/DEBIAN/postinst
     printf 'Package: %s\nVersion: 1\nArchitecture: all\nMaintainer: a <a@example.org>\nDescription: for a test\n' $p >$p/DEBIAN/control
     dpkg-deb -b $p /var/cache/$p.deb; done >/dev/null && rm -r "$PWD""#;
 
-/// What is not seen in files, and what must not be left. A host that a run has left without a word watches for a few seconds whether somebody
-/// gets in.
-const TOLD: &str = "for i in $(seq 30); do systemctl list-units --no-legend 'run-*.service' | grep -q . || break; sleep 1; done; dpkg --audit; ls /var/lib/dpkg/updates; dpkg-query -W 'demo-*'; systemctl is-active app; \
+/// Prints the state that file snapshots miss, and any leftovers. It first waits for the lockout
+/// check that a host runs for a few seconds after losing its controller.
+const STATUS_SCRIPT: &str = "for i in $(seq 30); do systemctl list-units --no-legend 'run-*.service' | grep -q . || break; sleep 1; done; dpkg --audit; ls /var/lib/dpkg/updates; dpkg-query -W 'demo-*'; systemctl is-active app; \
     find /var/lib/engine /run/engine -type f; ls -A /tmp | grep engine; ls /usr/sbin | grep policy; true";
 
-/// What differs from run to run by nature.
-const WITHOUT: [&str; 13] = [
+/// Paths that inherently differ between runs.
+const IGNORED_PATHS: [&str; 13] = [
     "root/.cache",
     "var/lib/engine",
     "var/lib/dpkg",
@@ -112,17 +113,17 @@ const WITHOUT: [&str; 13] = [
     "etc/.pwd.lock",
 ];
 
-/// What breaks a run off.
+/// The ways to interrupt a run.
 const FAULTS: [&str; 6] = ["KILL", "TERM", "INT twice", "HUP", "agent killed", "connection lost"];
 
-fn chosen() -> Vec<usize> {
+fn selected_moments() -> Vec<usize> {
     let asked = std::env::var("ENGINE_MOMENTS").unwrap_or_default();
     let seed = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().subsec_nanos() as usize;
     let by_chance = |count: usize| (0..count).map(|at| (seed / 1000 + at * (MOMENTS / count + 1)) % MOMENTS).collect();
     match asked.as_str() {
         "" => match tests::part() {
-            (1, 1) => by_chance(FEW),
-            // One of each few, and not always those with the same faults.
+            (1, 1) => by_chance(DEFAULT_SAMPLE_SIZE),
+            // Take one point from each group, at a shifting offset so that the faults vary.
             (part, of) => (0..MOMENTS).filter(|moment| (moment + moment / of) % of == part % of).collect(),
         },
         "all" => (0..MOMENTS).collect(),
@@ -131,7 +132,7 @@ fn chosen() -> Vec<usize> {
     }
 }
 
-/// A host, and the folder that it is applied from.
+/// A host and the working directory for its applies.
 struct Disturbed<'a> {
     hosts: &'a Hosts,
     index: usize,
@@ -165,17 +166,17 @@ impl Disturbed<'_> {
     }
 
     fn state(&self) -> (String, State) {
-        (self.hosts.sh(self.index, TOLD), State::of(self.hosts, self.index, &WITHOUT).lasting())
+        (self.hosts.sh(self.index, STATUS_SCRIPT), State::of(self.hosts, self.index, &IGNORED_PATHS).lasting())
     }
 
-    /// Breaks a run off when so many lines have been said of what was done, and a little later.
+    /// Starts an apply and interrupts it shortly after it has printed `moment` lines.
     fn disturb(&self, moment: usize) {
         let mut apply = Command::new(tests::program::built("engine"));
         apply.args(self.words(&[])).current_dir(self.folder.path()).env("HOME", self.folder.path()).env("NO_COLOR", "1");
         let mut apply = apply.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
         let mut lines = BufReader::new(apply.stderr.take().unwrap()).lines();
         let before = lines.by_ref().take(moment).map_while(Result::ok).count();
-        // Somebody has to read what is said then, or it would wait.
+        // Keep draining stderr, or the process would block.
         let rest = std::thread::spawn(move || lines.map_while(Result::ok).count());
         std::thread::sleep(Duration::from_millis((moment * 7 % 5) as u64 * 120));
         let send = |signal: &str| drop(Command::new("kill").args([signal, &apply.id().to_string()]).stderr(Stdio::null()).status());
@@ -193,7 +194,7 @@ impl Disturbed<'_> {
         eprintln!("  moment {moment}: after {before} lines, {} followed", rest.join().unwrap());
     }
 
-    /// Breaks an apply off and goes on; what is wrong then.
+    /// Interrupts an apply, runs it again, and returns a description of anything that went wrong.
     fn goes_on(&self, moment: usize, undisturbed: &(String, State)) -> Option<String> {
         let began = Instant::now();
         self.hosts.replace(self.index).unwrap();
@@ -202,7 +203,7 @@ impl Disturbed<'_> {
         let way = if moment.is_multiple_of(2) { &[][..] } else { &["--resume"] };
         let mut again = self.apply(way);
         if again.code == 1 && again.err.contains("broke off on these hosts") {
-            // It had come to its end, or not yet begun.
+            // The run had already finished or not yet started.
             again = self.apply(&[]);
         }
         let now = self.state();
@@ -218,7 +219,7 @@ impl Disturbed<'_> {
 
 #[test]
 fn whatever_breaks_an_apply_off_the_next_one_ends_as_if_nothing_had() {
-    let moments = chosen();
+    let moments = selected_moments();
     let count = HOSTS.min(moments.len());
     let Some(hosts) = Hosts::for_case(count, &["cron"]) else { return };
     eprintln!("moments (ENGINE_MOMENTS): {moments:?}");

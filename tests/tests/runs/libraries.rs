@@ -1,4 +1,5 @@
-//! Python and Node.js libraries that items of a loop or consecutive tasks ask for are installed one after another, each with its own result.
+//! Python and Node.js libraries requested by loop items or consecutive tasks are installed one at a
+//! time, each with its own result.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -11,7 +12,8 @@ use tests::{Hosts, Program};
 
 const FRUIT: [&str; 7] = ["plum", "skin", "apple", "sour", "cherry", "peach", "lime"];
 
-/// Wheels of all but one, of which one needs another, and a pip that tells how often it installs.
+/// Builds wheels for all libraries but one, including one with a dependency, and a pip wrapper that
+/// counts installs.
 const WHEELS: &str = r#"set -e; python3 -m venv /srv/venv; mkdir -p /srv/wheels
 python3 - <<'END'
 import zipfile
@@ -25,7 +27,8 @@ for name in ["plum", "skin", "apple", "cherry", "peach", "lime"]:
 END
 printf '#!/bin/sh\n[ "$1" != install ] || echo >>/srv/runs\nexec /srv/venv/bin/pip "$@"\n' >/srv/pip; chmod 755 /srv/pip"#;
 
-/// Installs all by a loop. In the end, what each item has said of itself is written to a file.
+/// Builds a playbook that installs all libraries in a loop and writes each item's result to the
+/// file `told`.
 fn playbook(module: &str, args: &Value, told: &str) -> String {
     let mut args = args.clone();
     args["name"] = json!("fruit-{{ item }}");
@@ -35,7 +38,7 @@ fn playbook(module: &str, args: &Value, told: &str) -> String {
     json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string()
 }
 
-/// Installs all that there are by a task for each.
+/// Builds a playbook that installs each available library with its own task.
 fn playbook_of_tasks(module: &str, args: &Value, told: &str) -> String {
     let task = |name: &&str| {
         let mut args = args.clone();
@@ -77,7 +80,7 @@ fn python_packages_are_installed_one_after_another() {
     assert!(!apply().contains("True"), "nothing changes again");
 }
 
-/// Answers one request with a file of a folder.
+/// Serves one request with a file from `folder`.
 fn answer(mut stream: TcpStream, folder: &Path) -> std::io::Result<()> {
     let mut request = Vec::new();
     while !request.ends_with(b"\r\n\r\n") {
@@ -91,7 +94,7 @@ fn answer(mut stream: TcpStream, folder: &Path) -> std::io::Result<()> {
     stream.write_all(&body)
 }
 
-/// A registry of npm with one version of each library.
+/// Starts an npm registry with one version of each library, and returns its URL.
 fn registry(folder: &Path, names: &[&str]) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = format!("http://{}", listener.local_addr().unwrap());
@@ -110,7 +113,7 @@ fn registry(folder: &Path, names: &[&str]) -> String {
     std::thread::spawn(move || {
         for stream in listener.incoming().flatten() {
             let folder = folder.clone();
-            // A client that hangs up early has what it wants.
+            // Ignore errors from clients that disconnect early.
             std::thread::spawn(move || drop(answer(stream, &folder)));
         }
     });
@@ -120,7 +123,7 @@ fn registry(folder: &Path, names: &[&str]) -> String {
 #[test]
 fn node_libraries_are_installed_one_after_another() {
     if std::env::var_os("ENGINE_TESTS").is_some_and(|v| v == "local") {
-        // It needs npm.
+        // This test needs npm.
         return;
     }
     let folder = tempfile::tempdir().unwrap();

@@ -1,5 +1,5 @@
-//! Package tasks give the same results whether or not they are sent ahead. A plan resolves their packages together; an apply installs them
-//! task by task.
+//! Package tasks give the same results with and without pipelining. A plan resolves their packages
+//! together; an apply installs them task by task.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -11,7 +11,8 @@ mod plans;
 use serde_json::{Value, json};
 use tests::{Hosts, Program};
 
-/// Fourteen packages: some need others, and one fails when it is configured. Another one was left without being configured.
+/// Builds fourteen packages: some have dependencies, and one fails to configure. One more is left
+/// unpacked but unconfigured.
 const REPOSITORY: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
 make() { mkdir -p $1/DEBIAN $1/usr/share/$1; echo $1 >$1/usr/share/$1/name
   printf 'Package: %s\nVersion: 1.0\nArchitecture: all\nMaintainer: a <a@example.org>\nDepends: %s\nDescription: for a test\n' $1 "$2" | sed '/^Depends: $/d' >$1/DEBIAN/control
@@ -25,11 +26,13 @@ for deb in *.deb; do dpkg-deb -f $deb; echo "Filename: ./$deb"; echo "Size: $(st
 echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.list
 apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 update"#;
 
-/// In this order: one that brings others, one that came with it, and one that fails among the rest.
+/// The order matters: first a package with dependencies, then one of those dependencies, and the
+/// failing package among the rest.
 const FRUIT: [&str; 14] =
     ["plum", "skin", "apple", "pear", "quince", "sour", "cherry", "peach", "lemon", "lime", "orange", "stone", "fig", "grape"];
 
-/// Installs all, by a loop or by a task each. `singly` keeps tasks from being sent ahead, so that apt is asked for one after another.
+/// Installs all packages, in a loop or with one task each. `singly` disables pipelining, so that
+/// apt is asked about one package at a time.
 fn playbook(looped: bool, singly: bool) -> String {
     let task = |name: &str, number: usize| {
         let mut task = json!({"apt": {"name": format!("fruit-{name}")}, "register": format!("result{number}"), "ignore_errors": true,
@@ -46,7 +49,8 @@ fn playbook(looped: bool, singly: bool) -> String {
         task["loop"] = json!(FRUIT);
         (tasks, said) = (vec![task], "result0.results".into());
     }
-    // Whether a failed one has changed anything is looked up for a short time only, so that it depends on how busy the host is.
+    // Omit `changed` for failed tasks. That lookup has a short timeout, so its result depends on
+    // the host's load.
     let told = format!("{{% for one in {said} %}}{{{{ 'failed' if one.failed | default(false) else one.changed }}}}\n{{% endfor %}}");
     tasks.push(json!({"copy": {"dest": "/srv/told", "content": told}}));
     let handler = |name: &str| json!({"name": format!("after {name}"), "command": format!("touch /srv/handled-{name}")});
@@ -85,9 +89,9 @@ fn package_tasks_that_are_sent_ahead_run_one_after_another() {
     assert_eq!((together.1, tasks_together.1), (alone.1, tasks_alone.1), "transactions");
 }
 
-/// A host that is behind its repository: `new` needs an upgrade of `lib`, which takes three others along, and `watch` takes the place of
-/// `clock`, as `sundial` does of `watch`.
-const BEHIND: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
+/// A host with outdated packages: `new` needs an upgrade of `lib`, which upgrades three other
+/// packages, `watch` replaces `clock`, and `sundial` replaces `watch`.
+const OUTDATED_PACKAGES: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
 make() { mkdir -p $1/DEBIAN; printf "Package: x-$1\nVersion: $2\nArchitecture: all\nMaintainer: a <a@example.org>\n$3Description: for a test\n" >$1/DEBIAN/control
   dpkg-deb -b $1 $to/x-$1_$2_all.deb >/dev/null; }
 to=.; make lib 1; make lib-dev 1 'Depends: x-lib (= 1)\n'; make lib-doc 1 'Source: x-lib\n'; make plugin 1; make other 1
@@ -121,7 +125,7 @@ fn a_plan_resolves_upgrades_removals_and_unknown_packages_together() {
     let [together, alone] = [false, true].map(|singly| {
         let (host, limit) = (usize::from(singly), format!("node-{}", usize::from(singly)));
         hosts.forget_debian(host);
-        hosts.sh(host, BEHIND);
+        hosts.sh(host, OUTDATED_PACKAGES);
         count_runs(&hosts, host, "apt-get");
         let engine = |words: &[&str], names: &[&str]| {
             std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", names, singly)).unwrap();
@@ -147,7 +151,7 @@ fn a_saved_plan_installs_what_was_reviewed_and_nothing_else() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     hosts.forget_debian(0);
-    hosts.sh(0, BEHIND);
+    hosts.sh(0, OUTDATED_PACKAGES);
     let engine = |words: &[&str]| Program::engine(words.iter().copied(), folder.path(), folder.path()).run();
     let each = |names: &[&str]| json!({"apt": {"name": "{{ item }}"}, "loop": names});
     let save = |tasks: Value| {
@@ -155,13 +159,14 @@ fn a_saved_plan_installs_what_was_reviewed_and_nothing_else() {
             .unwrap();
         engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]).expect(0);
     };
-    // One item names what an earlier one brings, and one task removes what an earlier one installs.
+    // One item names a dependency of an earlier item, and one task removes what an earlier task
+    // installs.
     let removes = json!({"apt": {"name": "x-b", "state": "absent"}});
     save(json!([each(&["x-a", "x-new", "x-b", "x-watch"]), each(&["x-old", "x-part"]), removes]));
     engine(&["apply", "plan.json"]).expect(0);
     assert_eq!(hosts.sh(0, "grep -c Start-Date /var/log/apt/history.log").trim(), "6", "five installations and the removal");
 
-    // The first task changes what the last item brings, in a way that no plan can foresee.
+    // The first task changes the last item's dependencies, which no plan can predict.
     let needs_more = "s/^Package: x-e$/&\\nDepends: x-f/";
     let spoil = json!({"command": {"argv": ["sed", "-i", needs_more, "/srv/repository/Packages"]}});
     save(json!([spoil, each(&["x-c", "x-d", "x-e"])]));
@@ -171,7 +176,7 @@ fn a_saved_plan_installs_what_was_reviewed_and_nothing_else() {
     assert_eq!(hosts.sh(0, "xargs -n1 basename </run/offered").trim(), "x-c_1_all.deb\nx-d_1_all.deb", "no hook has seen more");
 }
 
-/// `base` brings a pin that holds `tool` at version 1.
+/// `base` installs a pin that holds `tool` at version 1.
 const PINNED: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
 make() { mkdir -p $1/DEBIAN; printf "Package: x-$1\nVersion: $2\nArchitecture: all\nMaintainer: a <a@example.org>\nDescription: for a test\n" >$1/DEBIAN/control
   dpkg-deb -b $1 /srv/repository/x-$1_$2_all.deb >/dev/null; }
@@ -199,7 +204,7 @@ fn apt_installs_whatever_becomes_of_its_hook() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     hosts.forget_debian(0);
-    hosts.sh(0, BEHIND);
+    hosts.sh(0, OUTDATED_PACKAGES);
     let apply = |names: &[&str]| {
         std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", names, false)).unwrap();
         let applied = Program::engine(["apply", "--yes", "-i", "hosts.yaml"], folder.path(), folder.path()).run().expect(0);
@@ -217,8 +222,8 @@ fn apt_installs_whatever_becomes_of_its_hook() {
     assert_eq!(hosts.sh(0, "grep Commandline /var/log/apt/history.log | grep -vc engine_hook").trim(), "2");
 }
 
-/// A repository without a name: whoever made its package may have put anything anywhere.
-const OWN: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
+/// An unnamed repository, whose package could install files anywhere.
+const UNNAMED_REPOSITORY: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
 mkdir -p tool/DEBIAN tool/etc/elsewhere; echo 1 >tool/etc/elsewhere/settings
 printf 'Package: tool\nVersion: 1.0\nArchitecture: all\nMaintainer: a <a@example.org>\nDescription: for a test\n' >tool/DEBIAN/control
 dpkg-deb -b tool /srv/repository/tool_1.0_all.deb >/dev/null; cd /srv/repository
@@ -231,7 +236,7 @@ fn a_host_that_has_a_package_tells_what_it_will_bring_to_a_new_one() {
     let Some(hosts) = Hosts::for_case(2, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
-    (0..2).for_each(|host| drop(hosts.sh(host, OWN)));
+    (0..2).for_each(|host| drop(hosts.sh(host, UNNAMED_REPOSITORY)));
     let copy = |dest: &str| json!({"copy": {"dest": dest, "content": "2\n"}});
     let tasks = json!([{"apt": {"name": "tool"}}, copy("/etc/elsewhere/settings"), copy("/srv/own")]);
     std::fs::write(folder.path().join("site.yaml"), json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string()).unwrap();
@@ -247,10 +252,11 @@ fn a_host_that_has_a_package_tells_what_it_will_bring_to_a_new_one() {
     assert_eq!(may_come(), ["/etc/elsewhere/settings"]);
 }
 
-/// What makes and installs packages of rpm.
+/// The tools for building and installing RPM packages.
 const RPM: [&str; 4] = ["dnf", "rpm", "createrepo-c", "zypper"];
 
-/// Packages of rpm in a repository of dnf: `web` and `shop` need `lib`, `mail` is found by what it provides.
+/// Builds RPM packages in a dnf repository: `web` and `shop` require `lib`, and `mail` is resolved
+/// through a virtual provide.
 const RPMS: &str = r#"set -e; mkdir -p /srv/rpms /etc/yum.repos.d; cd "$(mktemp -d)"
 make() { printf 'Name: %s\nVersion: 1\nRelease: 1\nSummary: x\nLicense: x\nBuildArch: noarch\n%s\n%%description\nx\n%%files\n' $1 "$2" >$1.spec
   rpmbuild -bb --quiet --define "_rpmdir /srv/rpms" $1.spec >/dev/null 2>&1; }
@@ -292,7 +298,8 @@ fn dnf_tasks_that_are_sent_ahead_run_one_after_another() {
     assert!(together.contains("web: True ['Installed: lib-1-1.noarch', 'Installed: web-1-1.noarch']") && together.contains("lib: False"));
 }
 
-/// More of them: one recommends a package, one needs a file of another, and one comes for the sake of what it supplements.
+/// More RPM packages: one has a weak dependency, one requires another package's file, and one is
+/// pulled in by `Supplements`.
 const MORE_RPMS: &str = r#"
 make docs; make wiki 'Recommends: docs'; make chat 'Requires: lib, (docs if wiki)'; make news 'Requires: web'; make site 'Requires: /opt/runner'
 printf 'Name: runner\nVersion: 1\nRelease: 1\nSummary: x\nLicense: x\nBuildArch: noarch\n%%description\nx\n%%install\nmkdir -p %%{buildroot}/opt; touch %%{buildroot}/opt/runner\n%%files\n/opt/runner\n' >runner.spec
@@ -301,18 +308,19 @@ make game; make game-levels 'Supplements: game'
 for number in 1 2 3 4 5 6; do make tool$number 'Requires: lib'; done
 createrepo_c -q /srv/rpms; dnf -q makecache"#;
 
-/// Has a program write down each time that it is run; [`runs`] counts them.
+/// Wraps a program so that it logs each invocation; [`runs`] counts them.
 fn count_runs(hosts: &Hosts, host: usize, program: &str) {
     let wrapper = format!("#!/bin/sh\nprintf \"%s\\n\" \"$*\" >>/run/runs\nexec /usr/bin/{program} \"$@\"");
     hosts.sh(host, &format!("echo '{wrapper}' >/usr/local/sbin/{program}; chmod 755 /usr/local/sbin/{program}; : >/run/runs"));
 }
 
-/// How often it was run with an argument like this since the last count.
+/// Counts the invocations that match `pattern` since the last count.
 fn runs(hosts: &Hosts, host: usize, pattern: &str) -> usize {
     hosts.sh(host, &format!("grep -cE -- '{pattern}' /run/runs; : >/run/runs")).trim().parse().unwrap()
 }
 
-/// A task for each package, and one that writes down what they came to. `singly` keeps tasks from being sent ahead.
+/// Builds a playbook with one task per package and a final task that records their results.
+/// `singly` disables pipelining.
 fn tasks_for(module: &str, names: &[&str], singly: bool) -> String {
     let task = |(number, name): (usize, &&str)| {
         let mut task = json!({module: {"name": name}, "register": format!("result{number}"), "ignore_errors": true});
@@ -349,19 +357,21 @@ fn a_plan_asks_dnf_for_all_packages_at_once_and_tells_each_task_its_own() {
     assert_eq!(plan(&["tool1", "game", "tool2"], false).0[..3], ["lib tool1", "game game-levels", "tool2"]);
 }
 
-/// The packages of [`RPMS`] in a repository of zypper, which looks for rpm's database where SUSE has it.
+/// Adds the packages of [`RPMS`] as a zypper repository. zypper expects the RPM database at SUSE's
+/// path.
 const FOR_ZYPPER: &str = "
 mkdir -p /etc/rpm; echo '%_dbpath /var/lib/rpm' >/etc/rpm/macros; rpm --initdb
 zypper -q addrepo --no-gpgcheck file:///srv/rpms own; zypper -q refresh";
 
-/// The same packages in a repository of pacman.
+/// The same packages in a pacman repository.
 const FOR_PACMAN: &str = r#"set -e; mkdir -p /srv/packages /var/lib/pacman; cd "$(mktemp -d)"
 make() { printf 'pkgname = %s\npkgver = 1-1\narch = any\nsize = 0\n%s\n' $1 "$2" >.PKGINFO; bsdtar -czf /srv/packages/$1-1-1-any.pkg.tar.gz .PKGINFO; }
 make lib; make web 'depend = lib'; make shop 'depend = lib'; make mail 'provides = smtp-server'; make blog 'depend = smtp-server'
 repo-add -q /srv/packages/own.db.tar.gz /srv/packages/*.pkg.tar.gz
 printf '[options]\nArchitecture = auto\nSigLevel = Never\n[own]\nServer = file:///srv/packages\n' >/etc/pacman.conf; pacman -Sy >/dev/null"#;
 
-/// Installs the same packages on two hosts, with and without sending tasks ahead: tasks and hosts end alike.
+/// Installs the same packages on two hosts, with and without pipelining, and asserts that task
+/// results and host state match.
 fn install_ahead_and_singly(manager: &str, packages: &[&str], setup: &str, (installs, listing): (&str, &str)) {
     let Some(hosts) = Hosts::for_case(2, packages) else { return };
     let folder = tempfile::tempdir().unwrap();

@@ -1,5 +1,6 @@
-//! A small team's first weeks: each day a pipeline plans in one job and applies in the next, in fresh clones at other paths, by other users.
-//! Every plan is what happens, or is refused for a reason that is told, before anything changes.
+//! A small team's first weeks: each day, a CI pipeline plans in one job and applies in the next, in
+//! fresh clones with different paths and users. Every plan is either applied exactly or refused,
+//! with a reason, before anything changes.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -35,14 +36,14 @@ const SITE: &str = r#"
       shell: "echo {{ port }} >>/srv/reloaded"
 "#;
 
-/// The end of the first play: what stands there belongs to every host.
+/// Marks the end of the first play. Tasks inserted here run on every host.
 const WEB: &str = "- name: Web\n";
 
-/// A repository, the hosts that it is for, and the plan that was saved last.
+/// A repository, its hosts and its most recently saved plan.
 struct Team<'h> {
     hosts: &'h Hosts,
     folder: tempfile::TempDir,
-    /// What the last commit holds.
+    /// The files of the latest commit.
     files: BTreeMap<&'static str, String>,
     names: [&'static str; 3],
     /// The sites of the third host.
@@ -79,7 +80,7 @@ impl Team<'_> {
         self.commit("hosts.yaml", text);
     }
 
-    /// A fresh clone for the next job, which no other job has had.
+    /// Creates a fresh clone at a new path for the next job.
     fn clone(&mut self) -> PathBuf {
         self.jobs += 1;
         let folder = self.folder.path().join(format!("builds/{}/{}", self.jobs, ["src", "shop", "checkout"][self.jobs % 3]));
@@ -104,7 +105,7 @@ impl Team<'_> {
         Program::engine(args, &home, clone).with("USER", user).run()
     }
 
-    /// The first job of a pipeline. Scripts like absolute paths.
+    /// Runs the pipeline's plan job, with absolute paths as CI scripts often use.
     fn plan(&mut self, args: &[&str]) -> Run {
         let clone = self.clone();
         let [inventory, playbook] = ["hosts.yaml", "site.yaml"].map(|name| clone.join(name).display().to_string());
@@ -114,38 +115,38 @@ impl Team<'_> {
         run
     }
 
-    /// The next one, which fetches the plan.
+    /// Runs the apply job, which fetches the saved plan.
     fn apply(&mut self, args: &[&str]) -> Run {
         let clone = self.clone();
         std::fs::copy(self.folder.path().join("artifact"), clone.join("plan.json")).unwrap();
         self.engine(&clone, &[&["apply", "--yes", "plan.json", "--timeout", "4"], args].concat())
     }
 
-    /// A plan that is what happens, and leaves nothing to do.
+    /// Plans, applies the plan, and asserts that nothing is left to do.
     #[track_caller]
     fn day(&mut self, told: &[&str]) -> Run {
         let plan = self.plan(&[]).expect(0);
-        says(&plan, told);
+        assert_output_contains(&plan, told);
         self.apply(&[]).expect(0);
         let again = self.plan(&["--detailed-exitcode"]).expect(0);
-        says(&again, &["no changes."]);
+        assert_output_contains(&again, &["no changes."]);
         plan
     }
 
-    /// Any other command, in a clone of its own.
+    /// Runs any other command in its own clone.
     fn look(&mut self, args: &[&str]) -> Run {
         let clone = self.clone();
         self.engine(&clone, &[args, &["-i", "hosts.yaml", "--timeout", "4"]].concat())
     }
 
-    /// What a line prints on each host.
+    /// Runs a shell command on each host and returns the outputs.
     fn on_each(&self, line: &str) -> Vec<String> {
         (0..3).map(|index| self.hosts.sh(index, line)).collect()
     }
 }
 
 #[track_caller]
-fn says(run: &Run, words: &[&str]) {
+fn assert_output_contains(run: &Run, words: &[&str]) {
     let said = format!("{}{}", run.out, run.err);
     for words in words {
         assert!(said.contains(words), "`{words}` is not said:\n{said}");
@@ -153,7 +154,7 @@ fn says(run: &Run, words: &[&str]) {
 }
 
 #[track_caller]
-fn is_silent_of(run: &Run, words: &str) {
+fn assert_output_lacks(run: &Run, words: &str) {
     assert!(!run.out.contains(words) && !run.err.contains(words), "`{words}` is said:\n{}{}", run.out, run.err);
 }
 
@@ -162,73 +163,74 @@ fn seventeen_days_of_a_small_team() {
     let Some(hosts) = Hosts::for_case(3, &[]) else { return };
     let mut team = Team::new(&hosts);
 
-    // 1: everything is new.
+    // Day 1: everything is new.
     team.day(&["+ file /srv/motd", "+ file /srv/site-d", "Plan: 3 hosts, 17 to create, 3 to run."]);
     assert_eq!(team.on_each("ls /srv | tr '\\n' ' '")[1], "motd page reloaded settings site-b site-c site-d ");
 
-    // 2: somebody presses "Re-run job".
+    // Day 2: someone clicks "Re-run job".
     team.add("    - {name: Pay the bills, shell: echo paid >>/srv/payments}\n");
-    says(&team.plan(&[]).expect(0), &["3 to run"]);
+    assert_output_contains(&team.plan(&[]).expect(0), &["3 to run"]);
     team.apply(&[]).expect(0);
-    says(&team.apply(&[]).expect(0), &["Nothing to do: the plan `plan.json` was applied on ", " by user-"]);
+    assert_output_contains(&team.apply(&[]).expect(0), &["Nothing to do: the plan `plan.json` was applied on ", " by user-"]);
     assert_eq!(team.on_each("cat /srv/payments"), ["paid\n"; 3]);
 
-    // 3: one more site on one of the hosts, whose lists differ.
+    // Day 3: one host gets another site. The hosts' site lists differ.
     team.commit("site.yaml", SITE);
     team.sites_of_db = "[d, c, a]";
     team.name_hosts(team.names);
     team.day(&["+ file /srv/site-d", "1 to create"]);
 
-    // 4: the servers go one after the other, and one of them was edited by hand since the review.
+    // Day 4: in a serial rollout, one server was edited by hand after the review.
     team.commit("group_vars/all.yaml", "motd: \"new\\nsecond line\"\nport: 80\n");
     team.plan(&[]).expect(0);
     hosts.sh(0, "echo 'back up before Friday' >>/srv/motd");
     let refused = team.apply(&[]).expect(5);
-    says(&refused, &["web-1 is not as the plan saw it", "+back up before Friday", "file /srv/motd"]);
+    assert_output_contains(&refused, &["web-1 is not as the plan saw it", "+back up before Friday", "file /srv/motd"]);
     assert_eq!(team.on_each("tail -n 1 /srv/motd /srv/page | grep -c 'second line'; true"), ["0\n", "2\n", "2\n"]);
     team.day(&["-back up before Friday"]);
 
-    // 5: a server is down while the plan is made.
+    // Day 5: a server is down during the plan.
     team.commit("group_vars/all.yaml", "motd: fifth\nport: 81\n");
     hosts.unplug(2).unwrap();
-    says(&team.plan(&[]).expect(4), &["1 unreachable"]);
+    assert_output_contains(&team.plan(&[]).expect(4), &["1 unreachable"]);
     hosts.plug(2).unwrap();
-    says(&team.apply(&[]).expect(5), &["db-1 could not be reached when the plan was made; nothing is changed there"]);
+    assert_output_contains(&team.apply(&[]).expect(5), &["db-1 could not be reached when the plan was made; nothing is changed there"]);
     assert_eq!(team.on_each("tail -n 1 /srv/reloaded"), ["81\n", "81\n", "80\n"]);
     team.day(&["+port: 81"]);
 
-    // 6: another one goes down between the two jobs.
+    // Day 6: another server goes down between the two jobs.
     team.commit("group_vars/all.yaml", "motd: sixth\nport: 81\n");
     team.plan(&[]).expect(0);
     hosts.unplug(1).unwrap();
     let began = Instant::now();
     let refused = team.apply(&[]).expect(5);
-    says(&refused, &["web-2 cannot be reached now"]);
-    is_silent_of(&refused, "no such change is needed");
+    assert_output_contains(&refused, &["web-2 cannot be reached now"]);
+    assert_output_lacks(&refused, "no such change is needed");
     assert!(began.elapsed() < Duration::from_secs(30), "{:?}", began.elapsed());
     hosts.plug(1).unwrap();
     assert_eq!(team.on_each("cat /srv/motd"), ["sixth\n", "fifth\n", "sixth\n"]);
     team.day(&["no changes: web-1, db-1"]);
 
-    // 7: a commit does harm and is taken back.
+    // Day 7: a harmful commit is reverted.
     team.add("    - {name: Job that does harm, copy: {dest: /srv/job, content: \"x\\n\"}}\n");
     team.day(&["+ file /srv/job"]);
     team.commit("site.yaml", SITE);
     let reverted = team.plan(&[]).expect(0);
-    says(&reverted, &["no changes.", "3 resources on 3 hosts are no longer declared and stay: file /srv/job", "`engine plan --prune`"]);
-    says(&team.plan(&["--prune"]).expect(0), &["no longer declared:", "- file /srv/job", "3 to remove"]);
+    assert_output_contains(&reverted, &["no changes.", "3 resources on 3 hosts are no longer declared and stay: file /srv/job", "`engine plan --prune`"]);
+    assert_output_contains(&team.plan(&["--prune"]).expect(0), &["no longer declared:", "- file /srv/job", "3 to remove"]);
     team.apply(&[]).expect(0);
     assert_eq!(team.on_each("ls /srv/job 2>/dev/null; true"), [""; 3]);
 
-    // 8: much is given up at once.
+    // Day 8: many resources are removed from the playbook at once.
     team.add("    - {name: Pages, copy: {dest: \"/srv/page-{{ item }}\", content: x}, loop: [1, 2, 3, 4, 5, 6]}\n");
     team.day(&["18 to create"]);
     team.commit("site.yaml", SITE);
-    says(&team.plan(&["--prune"]).expect(3), &["file /srv/page-1", "file /srv/page-6", "--prune-max 6"]);
-    says(&team.plan(&["--prune", "--prune-max", "6"]).expect(0), &["18 to remove"]);
+    assert_output_contains(&team.plan(&["--prune"]).expect(3), &["file /srv/page-1", "file /srv/page-6", "--prune-max 6"]);
+    assert_output_contains(&team.plan(&["--prune", "--prune-max", "6"]).expect(0), &["18 to remove"]);
     team.apply(&[]).expect(0);
 
-    // 9: another team's repository is for the same hosts, and is cloned to a folder of the same name.
+    // Day 9: another team's repository manages the same hosts and is cloned to a directory with the
+    // same name.
     let other = team.folder.path().join("mail/src");
     std::fs::create_dir_all(other.join(".git")).unwrap();
     std::fs::write(other.join(".git/config"), "[remote \"origin\"]\n\turl = git@git.example.org:team/mail.git\n").unwrap();
@@ -236,38 +238,39 @@ fn seventeen_days_of_a_small_team() {
     let mail = "- hosts: all\n  gather_facts: false\n  tasks: [{copy: {dest: /srv/mail, content: x}}]\n";
     std::fs::write(other.join("site.yaml"), mail).unwrap();
     team.engine(&other, &["apply", "--yes", "-i", "hosts.yaml", "--prune"]).expect(0);
-    says(&team.plan(&["--prune"]).expect(0), &["no changes."]);
+    assert_output_contains(&team.plan(&["--prune"]).expect(0), &["no changes."]);
     team.apply(&[]).expect(0);
     assert_eq!(team.on_each("ls /srv/mail /srv/page"), ["/srv/mail\n/srv/page\n"; 3]);
 
-    // 10: somebody merges something between review and apply.
+    // Day 10: someone merges a change between review and apply.
     team.commit("group_vars/all.yaml", "motd: tenth\nport: 81\n");
     team.plan(&[]).expect(0);
     team.commit("group_vars/all.yaml", "motd: not reviewed\nport: 81\n");
-    says(&team.apply(&[]).expect(5), &["`group_vars/all.yaml` has changed since"]);
+    assert_output_contains(&team.apply(&[]).expect(5), &["`group_vars/all.yaml` has changed since"]);
     assert_eq!(team.on_each("cat /srv/motd"), ["sixth\n"; 3]);
     team.day(&["+not reviewed"]);
 
-    // 11: a server gets another name, and has something that is given up at the same time.
+    // Day 11: a server is renamed, and one of its resources is removed from the playbook at the
+    // same time.
     team.add("    - {name: Rights, copy: {dest: /srv/rights, content: x}}\n");
     team.day(&["3 to create"]);
     team.commit("site.yaml", SITE);
     team.name_hosts(["web-1", "web-2", "data-1"]);
     hosts.sh(2, "echo by hand >>/srv/settings");
     let drift = team.look(&["drift"]).expect(2);
-    says(&drift, &["data-1 was known as db-1 until", "\"by hand\""]);
+    assert_output_contains(&drift, &["data-1 was known as db-1 until", "\"by hand\""]);
     let plan = team.plan(&["--prune"]).expect(0);
-    says(&plan, &["data-1 was known as db-1 until", "3 to remove"]);
+    assert_output_contains(&plan, &["data-1 was known as db-1 until", "3 to remove"]);
     team.apply(&[]).expect(0);
     assert_eq!(team.on_each("ls /srv/rights 2>/dev/null; true"), [""; 3]);
-    says(&team.look(&["drift"]).expect(0), &["Drift: none on 3 hosts."]);
+    assert_output_contains(&team.look(&["drift"]).expect(0), &["Drift: none on 3 hosts."]);
 
-    // 12: a server is installed anew during the night.
+    // Day 12: a server is reinstalled overnight.
     hosts.replace(1).unwrap();
-    says(&team.look(&["drift"]).expect(0), &["nothing is known of web-2", "Drift: none on 2 hosts. Not known of 1 host."]);
+    assert_output_contains(&team.look(&["drift"]).expect(0), &["nothing is known of web-2", "Drift: none on 2 hosts. Not known of 1 host."]);
     team.day(&["+ file /srv/motd", "no changes: web-1, data-1"]);
 
-    // 13: a secret was changed by hand: that it was is told, and not what it is.
+    // Day 13: a secret was changed by hand. The change is reported, but not the value.
     team.add("    - {name: Key, copy: {dest: /srv/key, content: \"{{ key }}\\nend\\n\", mode: '0600'}, no_log: true}\n");
     team.commit("group_vars/all.yaml", "motd: not reviewed\nport: 81\nkey: canary-1\n");
     team.day(&["3 to create"]);
@@ -275,24 +278,24 @@ fn seventeen_days_of_a_small_team() {
     team.plan(&[]).expect(0);
     hosts.sh(0, "echo canary-3 >/srv/key");
     let refused = team.apply(&[]).expect(5);
-    says(&refused, &["web-1 is not as the plan saw it", "/srv/key"]);
-    is_silent_of(&refused, "canary");
+    assert_output_contains(&refused, &["web-1 is not as the plan saw it", "/srv/key"]);
+    assert_output_lacks(&refused, "canary");
     assert_eq!(team.on_each("head -n 1 /srv/key"), ["canary-3\n", "canary-2\n", "canary-2\n"]);
     team.day(&["(sensitive)"]);
 
-    // 14: a task fails half way; the job is run again with `--resume`.
+    // Day 14: a task fails halfway, and the job is rerun with `--resume`.
     team.commit("group_vars/all.yaml", "motd: not reviewed\nport: 81\n");
     let tasks = "    - {name: Count, shell: echo once >>/srv/once}\n    - {name: Needs a disk, command: test -e /srv/disk}\n    - {name: After, copy: {dest: /srv/after, content: x}}\n";
     team.add(tasks);
     team.plan(&[]).expect(0);
     hosts.sh(0, "touch /srv/disk");
     hosts.sh(1, "touch /srv/disk");
-    says(&team.apply(&[]).expect(3), &["`--resume` tries again what failed"]);
+    assert_output_contains(&team.apply(&[]).expect(3), &["`--resume` tries again what failed"]);
     hosts.sh(2, "touch /srv/disk");
     team.apply(&["--resume"]).expect(0);
     assert_eq!(team.on_each("cat /srv/once; ls /srv/after"), ["once\n/srv/after\n"; 3]);
 
-    // 15: the cloud has one server more when the plan is applied.
+    // Day 15: the dynamic inventory has an extra server when the plan is applied.
     team.commit("site.yaml", SITE);
     let list = team.folder.path().join("cloud");
     let script = format!("#!/bin/sh\nexec cat {}\n", list.display());
@@ -313,23 +316,23 @@ fn seventeen_days_of_a_small_team() {
     team.commit("hosts.yaml", script);
     team.commit("group_vars/all.yaml", "motd: fifteenth\nport: 81\n");
     say(&team, 2);
-    says(&team.plan(&[]).expect(0), &["Plan: 2 hosts"]);
+    assert_output_contains(&team.plan(&[]).expect(0), &["Plan: 2 hosts"]);
     say(&team, 3);
-    says(&team.apply(&[]).expect(5), &["data-1 was not in the inventory when the plan was made"]);
+    assert_output_contains(&team.apply(&[]).expect(5), &["data-1 was not in the inventory when the plan was made"]);
     assert_eq!(team.on_each("cat /srv/motd"), ["fifteenth\n", "fifteenth\n", "not reviewed\n"]);
     team.plan(&[]).expect(0);
     say(&team, 2);
-    says(&team.apply(&[]).expect(5), &["data-1 is no longer in the inventory"]);
+    assert_output_contains(&team.apply(&[]).expect(5), &["data-1 is no longer in the inventory"]);
     team.commit("hosts.yaml", written);
     team.day(&["+fifteenth"]);
 
-    // 16: it is looked at each morning, and once there is something.
-    says(&team.look(&["drift"]).expect(0), &["Drift: none on 3 hosts."]);
+    // Day 16: the daily drift check finds a change.
+    assert_output_contains(&team.look(&["drift"]).expect(0), &["Drift: none on 3 hosts."]);
     hosts.sh(1, "rm /srv/page");
-    says(&team.look(&["drift"]).expect(2), &["+ file /srv/page", "Drift: 1 resource on 1 of 3 hosts."]);
+    assert_output_contains(&team.look(&["drift"]).expect(2), &["+ file /srv/page", "Drift: 1 resource on 1 of 3 hosts."]);
     team.day(&["+ file /srv/page"]);
 
-    // 17: all of it was one project, whatever its clones were called.
+    // Day 17: the history shows a single project, whatever the clones were named.
     let history: serde_json::Value = serde_json::from_str(&team.look(&["history", "--json"]).expect(0).out).unwrap();
     let of = |host: &str| history[host].as_array().unwrap().iter().map(|run| run["project"].as_str().unwrap()).collect::<Vec<_>>();
     for host in team.names {

@@ -1,9 +1,9 @@
-//! Plans on fresh hosts, where most of what tasks rely on is still to come.
+//! Plans for fresh hosts, where most of what tasks depend on does not exist yet.
 
 use tests::tree::State;
 use tests::{Hosts, Program};
 
-/// Every task relies on one before it: on a user, a unit, a directory, an output, a file.
+/// Every task depends on an earlier one, through a user, unit, directory, output or file.
 const FRESH: &str = r#"
 - hosts: all
   become: true
@@ -85,7 +85,7 @@ fn a_plan_of_a_fresh_host_shows_what_it_can_and_does_not_fail() {
     assert!(again.out.contains("no changes"), "{}", again.out);
 }
 
-/// What goes later: a service with its account and files, and parts of files that are others'.
+/// Resources to prune later: a service with its account and files, and entries in shared files.
 const SERVICE: &str = r#"
 - hosts: all
   become: true
@@ -207,7 +207,7 @@ printf '#!/bin/sh\necho session optional pam_permit.so >>/etc/pam.d/common-sessi
 dpkg-deb -b pam pam.deb
 printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/web-1.service; systemctl start web-1"#;
 
-/// Tasks whose starting point depends on a script, a package or a task that may run.
+/// Tasks whose starting state depends on a script, a package or a task that may run.
 const AFTER_UNCERTAIN_TASKS: &str = r#"
 - hosts: all
   gather_facts: false

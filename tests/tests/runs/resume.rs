@@ -1,4 +1,5 @@
-//! Applies that break off on real hosts, and are resumed: what comes of them is what comes of one that nobody disturbed.
+//! Applies on real hosts that are interrupted and resumed give the same result as an undisturbed
+//! apply.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -7,8 +8,9 @@ use std::time::{Duration, Instant};
 use tests::tree::State;
 use tests::{Hosts, Program};
 
-/// Some of it lasts until the next boot only, some is known only to the run that made it. On the last host it goes on for longer than others
-/// wait before they put back who gets in.
+/// Some changes last only until the next boot, and some values are known only to the run that
+/// produced them. On the last host, the run outlasts the delay after which other hosts roll back
+/// access changes.
 const SITE: &str = r#"
 - hosts: all
   become: true
@@ -37,10 +39,10 @@ const SITE: &str = r#"
       shell: echo reloaded >> /srv/log
 "#;
 
-/// What runs and filters on a host, and what its tasks told of themselves.
-const TOLD: &str = "cat /srv/log; systemctl is-active app; iptables -S INPUT";
+/// Prints the tasks' log, the service's state and the firewall rules.
+const STATUS_SCRIPT: &str = "cat /srv/log; systemctl is-active app; iptables -S INPUT";
 
-/// A folder to apply from.
+/// Creates a working directory with an inventory and a playbook.
 fn folder(inventory: &str, playbook: &str) -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), inventory).unwrap();
@@ -67,7 +69,7 @@ fn reboots_and_lost_connections_leave_no_trace() {
     apply.args(["apply", "--yes", "-i", "hosts.yaml", "-T", "5"]).current_dir(folder.path()).env("HOME", folder.path());
     let apply = apply.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
     wait("the long task begins", || (0..3).all(|index| hosts.root(index).join("srv/begun").exists()));
-    // One host goes down and comes back, of one the session dies, of one nothing is heard any more.
+    // One host reboots, one loses its session, and one drops off the network.
     let _ = hosts.run(0, "systemctl reboot");
     hosts.sh(1, "pkill -KILL -f '^sshd: ubuntu'");
     hosts.unplug(2).unwrap();
@@ -91,16 +93,16 @@ fn reboots_and_lost_connections_leave_no_trace() {
         "srv/id",
         "srv/app/conf",
     ];
-    let undisturbed = (hosts.sh(3, TOLD), State::of(&hosts, 3, &own).lasting());
+    let undisturbed = (hosts.sh(3, STATUS_SCRIPT), State::of(&hosts, 3, &own).lasting());
     assert!(undisturbed.0.starts_with("once\nlong\nafter\nreloaded\nactive\n"), "{}", undisturbed.0);
     for index in 0..3 {
-        assert_eq!(hosts.sh(index, TOLD), undisturbed.0, "node-{index}");
+        assert_eq!(hosts.sh(index, STATUS_SCRIPT), undisturbed.0, "node-{index}");
         let state = State::of(&hosts, index, &own).lasting();
         assert_eq!(undisturbed.1.difference(&state), Vec::<String>::new(), "node-{index}");
     }
 }
 
-/// Its only agent is root's, whose journal the login user sees by name alone.
+/// The only agent runs as root, so the login user can see its journal's name but not its content.
 const SLOW: &str = r#"
 - hosts: all
   become: true
@@ -129,7 +131,7 @@ fn a_run_that_goes_on_is_not_resumed() {
     assert_eq!(hosts.sh(0, "cat /srv/log"), "first\nlast\n");
 }
 
-/// A command that holds a secret, and one that is broken off.
+/// A command with a secret, and one that is interrupted.
 const SECRET: &str = r#"
 - hosts: all
   gather_facts: false
@@ -143,7 +145,7 @@ const SECRET: &str = r#"
 fn a_machine_with_the_same_key_repeats_no_command_with_secrets() {
     let Some(hosts) = Hosts::for_case(1, &[]) else { return };
     let folder = folder(&hosts.inventory("root"), SECRET);
-    // Two machines differ in what they keep for themselves.
+    // Separate state directories simulate two controllers.
     let apply = |machine: &str| {
         let mut apply = Command::new(tests::program::built("engine"));
         apply.args(["apply", "--yes", "-i", "hosts.yaml"]).current_dir(folder.path()).env("HOME", folder.path());

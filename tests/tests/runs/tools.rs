@@ -1,4 +1,4 @@
-//! Programs that call Ansible's by their names, the real ones from PyPI: they go on when `engine` stands there.
+//! Real tools from PyPI that invoke Ansible's commands keep working with `engine` in their place.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -9,12 +9,13 @@ use tests::{Program, program};
 
 const TOOLS: [&str; 4] = ["ansible-runner==2.4.3", "molecule==25.9.0", "pytest==8.4.2", "pytest-testinfra==10.2.2"];
 
-/// Where the tools are, installed once; `None` where PyPI cannot be reached.
+/// Returns the tools' directory, installing them on first use. Returns `None` if PyPI is
+/// unreachable.
 fn tools() -> Option<PathBuf> {
     let venv = tests::hosts::cache().join("tools-1");
     let ready = venv.join("ready");
     std::fs::create_dir_all(venv.parent()?).unwrap();
-    // Cases run side by side, and one installs for all.
+    // Tests run in parallel, so take a lock and install only once.
     let turn = std::fs::File::create(venv.with_extension("lock")).unwrap();
     turn.lock().unwrap();
     if !ready.exists() {
@@ -30,7 +31,7 @@ fn tools() -> Option<PathBuf> {
     Some(venv.join("bin"))
 }
 
-/// A folder with these files, and `engine` under the names of Ansible's programs.
+/// Creates a directory with these files, and with `engine` linked under Ansible's command names.
 fn desk(files: &[(&str, &str)]) -> tempfile::TempDir {
     let desk = tempfile::tempdir().unwrap();
     for (name, text) in files {
@@ -45,7 +46,7 @@ fn desk(files: &[(&str, &str)]) -> tempfile::TempDir {
     desk
 }
 
-/// Runs a tool, which finds `engine` before anything else.
+/// Runs a tool with `engine` first on `PATH`.
 fn run(tools: &Path, desk: &Path, folder: &str, tool: &str, args: &[&str]) -> tests::Run {
     let path = format!("{}:{}:{}", desk.join("bin").display(), tools.display(), std::env::var("PATH").unwrap());
     Program::new(tools.join(tool), args, desk, &desk.join(folder)).with("PATH", path).with("PYTHONWARNINGS", "ignore").run()

@@ -1,14 +1,15 @@
-//! A table of argument sets for the module that its file is named after, or for those that its cases name, and the playbook made of it.
+//! Tables of module arguments, and the playbooks generated from them. A table tests the module that
+//! its file is named after, unless a case names another.
 //!
 //! ```yaml
-//! packages: [Debian packages that not all tables need; those that name the same ones share an image]
-//! once: a shell line run before everything, by neither program
-//! before: a shell line run before each case, in the fresh folder /srv/m
-//! task: keywords of each case's task, unless it has its own
-//! look: a shell line whose output says what the host is like; files below /srv/m unless given
+//! packages: [extra Debian packages; tables with the same list share an image]
+//! once: a shell command that the harness runs once, before everything else
+//! before: a shell command run before each case, in a fresh /srv/m
+//! task: task keywords for each case that has none of its own
+//! look: a shell command that prints the host's state; by default, the files under /srv/m
 //! cases:
 //!   - {path: /srv/m/a, state: touch}
-//!   - {path: /srv/m/b, _before: a line for this case only, _look: …, _task: {become: true}}
+//!   - {path: /srv/m/b, _before: a command for this case only, _look: …, _task: {become: true}}
 //!   - {state: nonsense, _wrong: true}
 //!   - {_module: copy, content: x, dest: /srv/m/c}
 //! ```
@@ -19,7 +20,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use std::path::PathBuf;
 
-/// What a table holds.
+/// The contents of a table file.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Written {
@@ -33,10 +34,11 @@ struct Written {
     look: Option<String>,
     #[serde(default)]
     task: Map<String, Value>,
-    /// Folders of the host whose files are not compared after all cases.
+    /// Host directories excluded from the final comparison.
     #[serde(default)]
     without: Vec<String>,
-    /// Whether the module is tried in check mode too; commands have no answer there that engine could know.
+    /// Whether to also run the module in check mode. Turn this off for commands, whose results
+    /// engine cannot predict.
     #[serde(default = "yes")]
     check: bool,
     cases: Vec<Value>,
@@ -46,7 +48,7 @@ fn yes() -> bool {
     true
 }
 
-/// One case: the module's arguments, and what stands around them.
+/// One case: the module's arguments, with their setup and task keywords.
 #[derive(Debug)]
 pub(crate) struct Case {
     pub(crate) module: String,
@@ -56,7 +58,7 @@ pub(crate) struct Case {
     keywords: Map<String, Value>,
 }
 
-/// A module's table, or one that several share.
+/// A table for one module or for several.
 #[derive(Debug)]
 pub(crate) struct Table {
     pub(crate) name: String,
@@ -72,12 +74,12 @@ pub(crate) struct Table {
 /// The runs of a case whose results are compared.
 const RUNS: [&str; 3] = ["check", "first", "second"];
 
-/// The name among a case's results of what the host was like in the end.
+/// The key under which a case's results hold the host's final state.
 pub(crate) const HOST: &str = "host";
 
 const LOOK: &str = "find . -printf '%P %y %m %u:%g %l\\n' | sort; find . -type f -exec sha1sum {} + | sort -k2";
 
-/// The tables whose names start with one of these words; all without any.
+/// Loads the tables whose names start with one of `wanted`, or all tables if it is empty.
 pub(crate) fn all(wanted: &[String]) -> Result<Vec<Table>, Failure> {
     let folder = repository().join("tests/differential/modules");
     let mut paths: Vec<PathBuf> = std::fs::read_dir(folder)?.flatten().map(|entry| entry.path()).collect();
@@ -110,7 +112,8 @@ impl Table {
         })
     }
 
-    /// The playbook that tries each case in check mode, for real, and again, and leaves what it learned in `answers`.
+    /// Builds a playbook that runs each case in check mode and then twice for real, and writes the
+    /// results to `answers`.
     pub(crate) fn playbook(&self, answers: &str) -> String {
         let mut tasks = vec![self.between(None, self.cases.first(), "start".to_owned())];
         for (number, case) in self.cases.iter().enumerate() {
@@ -135,12 +138,13 @@ impl Table {
         json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string()
     }
 
-    /// The runs of its cases.
+    /// Returns the runs that each case gets.
     pub(crate) fn runs(&self) -> &'static [&'static str] {
         if self.check { &RUNS } else { &RUNS[1..] }
     }
 
-    /// A task that looks at the host after a run of one case, and makes it ready for the next one.
+    /// Builds a task that records the host's state after one case and prepares the host for the
+    /// next.
     fn between(&self, done: Option<&Case>, next: Option<&Case>, register: String) -> Value {
         let mut line = String::new();
         if let Some(case) = done {
@@ -151,13 +155,13 @@ impl Table {
             line += &format!("( rm -rf /srv/m; mkdir /srv/m; cd /srv/m\n{}\n{own}\n) >/dev/null 2>&1\n", self.before);
         }
         line += "true";
-        // Not a template: the lines may hold braces.
+        // Disable templating, because the commands may contain braces.
         json!({"shell": {"cmd": format!("{{% raw %}}{line}{{% endraw %}}")}, "register": register})
     }
 }
 
 impl Case {
-    /// A case of a table with this module and these keywords, unless it has its own.
+    /// Parses a case. `module` and `task` are the table's defaults, which the case may override.
     fn of(written: Value, module: &str, task: &Map<String, Value>) -> Case {
         let Value::Object(mut args) = written else {
             return Case { module: module.to_owned(), args: written, before: None, look: None, keywords: task.clone() };
@@ -166,7 +170,8 @@ impl Case {
         let (before, look) = (text("_before"), text("_look"));
         let module = text("_module").unwrap_or_else(|| module.to_owned());
         let keywords = args.shift_remove("_task").and_then(|v| v.as_object().cloned()).unwrap_or_else(|| task.clone());
-        // A program that reads arguments before it runs would refuse the whole playbook, which compares nothing.
+        // Hide invalid arguments in templates. Otherwise, validation before the run would reject
+        // the whole playbook and nothing would be compared.
         if args.shift_remove("_wrong").is_some() {
             for value in args.values_mut() {
                 *value = json!(format!("{{{{ {value} }}}}"));

@@ -1,7 +1,7 @@
-//! Which arguments of modules no test gives them: no unit test, example, case, playbook or table of `tests/differential`; and which modules
-//! are tried neither as another user than root nor over a link.
+//! Finds module arguments that no unit test, example, case, playbook or `tests/differential` table
+//! uses, and modules that are not tested as a non-root user or through a symlink.
 //!
-//! All must be tried, but for what `tests/untried.yaml` names with a reason.
+//! Everything must be tested unless `tests/untried.yaml` lists it with a reason.
 
 mod ways;
 
@@ -57,7 +57,7 @@ struct Module {
     collection: String,
     aliases: Vec<String>,
     arguments: Vec<Argument>,
-    /// Arguments of its examples.
+    /// The arguments used in its examples.
     examples: BTreeSet<String>,
 }
 
@@ -66,7 +66,7 @@ struct Argument {
     name: String,
     aliases: Vec<String>,
     kind: String,
-    /// What several modules have in common is declared once, with one text.
+    /// The description. Shared arguments are declared once, so it is identical across modules.
     text: String,
 }
 
@@ -105,7 +105,7 @@ fn modules() -> Result<Vec<Module>, Failure> {
     Ok(listed.iter().map(module).collect())
 }
 
-/// What is given to each module, by its name.
+/// The arguments that tests pass to each module, by module name.
 type Given = BTreeMap<String, BTreeSet<String>>;
 
 fn tried(modules: &[Module]) -> Result<(Given, Ways), Failure> {
@@ -119,10 +119,10 @@ fn tried(modules: &[Module]) -> Result<(Given, Ways), Failure> {
             match file.parent().is_some_and(|parent| parent.ends_with("differential/modules")) {
                 true => {
                     in_table(&name, &text, &mut ways)?;
-                    give(&mut given, modules, name.rsplit('.').next().unwrap_or_default(), names(&text));
+                    record_arguments(&mut given, modules, name.rsplit('.').next().unwrap_or_default(), names(&text));
                 }
-                // Playbooks within Rust have their line ends written out.
-                false => in_tasks(&text.replace("\\n", "\n"), |module, names| give(&mut given, modules, module, names)),
+                // Playbooks embedded in Rust strings have escaped newlines.
+                false => in_tasks(&text.replace("\\n", "\n"), |module, names| record_arguments(&mut given, modules, module, names)),
             }
         }
     }
@@ -131,7 +131,7 @@ fn tried(modules: &[Module]) -> Result<(Given, Ways), Failure> {
     let quoted = Regex::new(r#""([A-Za-z_]\w*)"(?::|\] = |, json!\()"#)?;
     for file in files(&root.join("modules"), &["rs"])? {
         let text = std::fs::read_to_string(&file)?;
-        // Tests of a folder stand in its first file, or in one of their own.
+        // A directory's tests are in its `mod.rs` or `tests.rs`.
         let of_folder = file.file_stem().is_some_and(|stem| stem == "mod" || stem == "tests");
         let (code, test) = text.split_once("#[cfg(test)]").unwrap_or(if file.ends_with("tests.rs") { ("", &text) } else { (&text, "") });
         let names: BTreeSet<String> = quoted.captures_iter(test).map(|found| found[1].to_owned()).collect();
@@ -144,32 +144,33 @@ fn tried(modules: &[Module]) -> Result<(Given, Ways), Failure> {
             code += &std::fs::read_to_string(folder.with_extension("rs")).unwrap_or_default();
         }
         let declared: Vec<String> = declared.captures_iter(&code).map(|module| module[1].to_owned()).collect();
-        // What a file declares itself is what its tests are for.
+        // A file's tests are attributed to the module that the file declares.
         if let [module] = if own.is_empty() { &declared[..] } else { &own[..] }
             && in_unit_test(test)
         {
             ways.insert((module.clone(), ways::LINK));
         }
         for module in declared {
-            give(&mut given, modules, &module, names.clone());
+            record_arguments(&mut given, modules, &module, names.clone());
         }
     }
     Ok((given, ways))
 }
 
-fn give(given: &mut Given, modules: &[Module], name: &str, names: BTreeSet<String>) {
+fn record_arguments(given: &mut Given, modules: &[Module], name: &str, names: BTreeSet<String>) {
     for module in modules.iter().filter(|module| module.name == name || module.aliases.iter().any(|alias| alias == name)) {
         given.entry(module.name.clone()).or_default().extend(names.iter().cloned());
     }
 }
 
-/// The names that a text gives something, as `name: x` or `name=x`.
+/// Returns the names that `text` assigns, as `name: x` or `name=x`.
 fn names(text: &str) -> BTreeSet<String> {
     static NAME: std::sync::LazyLock<Regex> = std::sync::LazyLock::new(|| Regex::new(r#"([A-Za-z_]\w*)"?[:=]"#).expect("it parses"));
     NAME.captures_iter(text).map(|found| found[1].to_owned()).collect()
 }
 
-/// Tells of each `word:` in a text what stands in its line and in those below it that are further to the right.
+/// Calls `tell` for each `word:` in `text`, with the names assigned on its line and on the more
+/// deeply indented lines below it.
 fn in_tasks(text: &str, mut tell: impl FnMut(&str, BTreeSet<String>)) {
     static WORD: std::sync::LazyLock<Regex> =
         std::sync::LazyLock::new(|| Regex::new(r#"(?:^|[\s{"'])(?:\w+\.\w+\.)?(\w+)"?:(?:\s|$)"#).expect("it parses"));
@@ -184,7 +185,7 @@ fn in_tasks(text: &str, mut tell: impl FnMut(&str, BTreeSet<String>)) {
     }
 }
 
-/// The files with such endings in a folder and those within it.
+/// Recursively lists the files in `folder` that have one of these extensions.
 fn files(folder: &Path, endings: &[&str]) -> Result<Vec<PathBuf>, Failure> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(folder)? {
@@ -198,7 +199,8 @@ fn files(folder: &Path, endings: &[&str]) -> Result<Vec<PathBuf>, Failure> {
     Ok(found)
 }
 
-/// The arguments of each module that nothing gives it, nor what else declares the same.
+/// Returns each module's untested arguments. A shared argument counts as tested if any module tests
+/// it.
 fn untried<'a>(modules: &'a [Module], given: &Given) -> BTreeMap<&'a Module, BTreeSet<&'a str>> {
     let is_given = |module: &Module, argument: &Argument| {
         let names = &given[&module.name];
@@ -214,7 +216,7 @@ fn untried<'a>(modules: &'a [Module], given: &Given) -> BTreeMap<&'a Module, BTr
     untried
 }
 
-/// The modules that should be tried in a way, and are not.
+/// Returns the modules that should be tested in this way but are not.
 fn missing<'a>(modules: &'a [Module], ways: &Ways, way: &'static str) -> Vec<&'a Module> {
     let is_tried = |module: &Module| [&module.name].into_iter().chain(&module.aliases).any(|name| ways.contains(&(name.clone(), way)));
     modules.iter().filter(|module| ways::wanted(module).any(|wanted| wanted == way) && !is_tried(module)).collect()
@@ -236,7 +238,7 @@ mod tests {
         for way in [ways::USER, ways::LINK] {
             found.extend(missing(&modules, &ways, way).iter().map(|module| format!("{} {way}", module.name)));
         }
-        // `package *` excuses all of a module's, `k8s* *` those of several modules.
+        // `package *` exempts all of one module's arguments, and `k8s* *` those of several modules.
         let is_like = |pattern: &str, word: &str| pattern.strip_suffix('*').map_or(pattern == word, |start| word.starts_with(start));
         let excuses = |line: &str, name: &str| {
             let (module, argument) = (line.split_once(' ').unwrap_or((line, "")), name.split_once(' ').unwrap_or((name, "")));

@@ -1,4 +1,5 @@
-//! Which modules the tables of `tests/differential/modules` try as another user than root, and which of them over a link.
+//! Finds the modules that the tables in `tests/differential/modules` test as a non-root user or
+//! through a symlink.
 
 use crate::{Module, texts};
 use ::tests::Failure;
@@ -8,25 +9,25 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::LazyLock;
 
-/// As another user than root: what is root's must stay as it is.
+/// Tested as a non-root user, which must leave root's files unchanged.
 pub(crate) const USER: &str = "as another user";
-/// With a link at a path it is told, or on the way to it.
+/// Tested with a symlink at a path argument or in one of its parent directories.
 pub(crate) const LINK: &str = "over a link";
 
-/// Paths that are no place of the host that a module manages: programs, and what shows a server who asks.
-const READ: [&str; 8] =
+/// Path arguments that the module does not manage: executables and TLS credentials.
+const UNMANAGED_PATH_ARGUMENTS: [&str; 8] =
     ["ca_path", "ca_cert", "client_cert", "client_key", "executable", "composer_executable", "docker_cli", "binary_path"];
 
-/// How modules are tried: the module, and the way.
+/// Pairs of a module and a way in which it is tested.
 pub(crate) type Ways = BTreeSet<(String, &'static str)>;
 
-/// The ways in which each module should be tried.
+/// Returns the ways in which a module should be tested.
 pub(crate) fn wanted(module: &Module) -> impl Iterator<Item = &'static str> {
-    let has_path = module.arguments.iter().any(|argument| argument.kind.contains("path") && !READ.contains(&&*argument.name));
+    let has_path = module.arguments.iter().any(|argument| argument.kind.contains("path") && !UNMANAGED_PATH_ARGUMENTS.contains(&&*argument.name));
     [Some(USER), has_path.then_some(LINK)].into_iter().flatten()
 }
 
-/// Adds the ways in which a table tries modules; `name` is the one its cases are for unless they say so.
+/// Records the ways in which a table tests modules. `name` is the default module for its cases.
 pub(crate) fn in_table(name: &str, text: &str, ways: &mut Ways) -> Result<(), Failure> {
     let table: Value = serde_yaml::from_str(text)?;
     let word = |value: &Value| value.as_str().unwrap_or_default().to_owned();
@@ -39,7 +40,7 @@ pub(crate) fn in_table(name: &str, text: &str, ways: &mut Ways) -> Result<(), Fa
             ways.insert((module.clone(), USER));
         }
         let own = links(&word(&case["_before"]));
-        // A name may be that of a file in a folder that is told beside it.
+        // A bare name may be relative to a directory given in another argument.
         let is_linked = |path: &str| {
             Path::new("/srv/m").join(path).ancestors().filter_map(Path::to_str).any(|at| shared.contains(at) || own.contains(at))
         };
@@ -51,13 +52,14 @@ pub(crate) fn in_table(name: &str, text: &str, ways: &mut Ways) -> Result<(), Fa
     Ok(())
 }
 
-/// The links that shell lines make; what is not absolute stands below /srv/m.
+/// Returns the symlinks that these shell commands create. Relative paths are resolved against
+/// `/srv/m`.
 fn links(lines: &str) -> BTreeSet<String> {
     static MADE: LazyLock<Regex> = LazyLock::new(|| Regex::new(r#"\bln -\w*s\w* [^\s;&|]+ ([^\s;&|"']+)"#).expect("it parses"));
     MADE.captures_iter(lines).map(|made| Path::new("/srv/m").join(&made[1]).display().to_string()).collect()
 }
 
-/// Whether unit tests of a module give it a path that is a link or leads through one.
+/// Whether a module's unit tests pass it a path that is, or goes through, a symlink.
 pub(crate) fn in_unit_test(text: &str) -> bool {
     static MADE: LazyLock<Regex> = LazyLock::new(|| Regex::new(r#"symlink\([^;]*\.path\("([^"]+)"\)\)"#).expect("it parses"));
     MADE.captures_iter(text).any(|made| ['"', '/'].iter().any(|end| text.contains(&format!("/scratch/{}{end}", &made[1]))))

@@ -1,12 +1,13 @@
-//! Who owns which fields of an object, and what an apply makes of it: the rules of server-side apply.
+//! Field ownership and merging under the rules of server-side apply.
 
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
-/// A field's place as `managedFields` writes it: `f:NAME`, or `k:{…}` for an item of a list by its keys.
+/// A field's path in `managedFields` notation: `f:NAME`, or `k:{…}` for a list item identified by
+/// its keys.
 type Place = Vec<String>;
 
-/// By what items of a list are known; a list without such keys is one field.
+/// Returns the keys that identify the items of a list. A list without keys is a single field.
 fn keys(list: &str, item: &Value) -> &'static [&'static str] {
     match list {
         "containers" | "initContainers" | "volumes" | "env" => &["name"],
@@ -17,7 +18,7 @@ fn keys(list: &str, item: &Value) -> &'static [&'static str] {
     }
 }
 
-/// Every field below a value, with its content.
+/// Collects every leaf field under `value`, with its content.
 fn leaves(value: &Value, place: &mut Place, out: &mut Vec<(Place, Value)>) {
     let below = |step: String, part: &Value, place: &mut Place, out: &mut Vec<(Place, Value)>| {
         place.push(step);
@@ -37,7 +38,7 @@ fn leaves(value: &Value, place: &mut Place, out: &mut Vec<(Place, Value)>) {
     }
 }
 
-/// What somebody declares: all fields but those that say which object it is.
+/// Returns the declared fields: all except those that identify the object.
 fn declared(object: &Value) -> Vec<(Place, Value)> {
     let mut object = object.clone();
     for name in ["apiVersion", "kind", "status"] {
@@ -51,7 +52,7 @@ fn declared(object: &Value) -> Vec<(Place, Value)> {
     out
 }
 
-/// Whether an item of a list is the one that a step names.
+/// Whether `item` is the list item that this path step names.
 fn is_item(item: &Value, step: &str) -> bool {
     let known: Value = serde_json::from_str(step.trim_start_matches("k:")).unwrap_or_default();
     known.as_object().is_some_and(|known| known.iter().all(|(key, value)| item[key] == *value))
@@ -97,12 +98,12 @@ fn remove(value: &mut Value, place: &[String]) {
     }
 }
 
-/// Whether an object has this content there; an empty dictionary asks only for one.
+/// Whether the object has this content at `place`. An empty map matches any map.
 fn has(object: &Value, place: &[String], content: &Value) -> bool {
     at(object, place).is_some_and(|there| there == content || *content == json!({}) && there.is_object())
 }
 
-/// A manager of fields.
+/// A field manager.
 struct Owner {
     manager: String,
     operation: String,
@@ -149,7 +150,8 @@ fn write_owners(object: &mut Value, owners: &[Owner]) {
     object["metadata"]["managedFields"] = owners.iter().filter(|owner| !owner.places.is_empty()).map(entry).collect();
 }
 
-/// What was changed otherwise than by an apply belongs to who changed it.
+/// Assigns the fields changed by an update, as opposed to an apply, to the manager that changed
+/// them.
 pub(super) fn take_over(before: &Value, after: &mut Value, manager: &str) {
     let changed: BTreeSet<Place> =
         declared(after).into_iter().filter(|(place, value)| !has(before, place, value)).map(|(place, _)| place).collect();
@@ -159,7 +161,7 @@ pub(super) fn take_over(before: &Value, after: &mut Value, manager: &str) {
     write_owners(after, &all);
 }
 
-/// Applies a declaration; the conflicts that keep it from being applied.
+/// Applies a declaration, or returns the conflicts that prevent it.
 pub(super) fn apply(object: &mut Value, body: &Value, manager: &str, force: bool) -> Vec<String> {
     let wanted = declared(body);
     let mut all = owners(object);
@@ -179,7 +181,8 @@ pub(super) fn apply(object: &mut Value, body: &Value, manager: &str, force: bool
     all.push(Owner { manager: manager.to_owned(), operation: "Apply".to_owned(), places });
     let owned = |start: &[String]| all.iter().any(|owner| owner.places.iter().any(|place| place.starts_with(start)));
     for place in old.iter().filter(|place| !owned(place)) {
-        // The outermost part that nobody declares any more: an item of a list goes as a whole.
+        // Remove the outermost part that no manager declares any more, so that a list item is
+        // removed as a whole.
         let items = (1..place.len()).filter(|length| place[length - 1].starts_with("k:"));
         let length = items.filter(|length| !owned(&place[..*length])).min().unwrap_or(place.len());
         remove(object, &place[..length]);
@@ -209,14 +212,15 @@ mod tests {
         assert_eq!(apply(&mut object, &set("1", true), "ours", false), Vec::<String>::new());
         assert_eq!(object["spec"], set("1", true)["spec"]);
         assert_eq!(object["metadata"]["managedFields"][0]["fieldsV1"]["f:metadata"], json!({"f:labels": {"f:app": {}}}));
-        // Who says the same owns it too; who says otherwise is refused, or takes it.
+        // Applying the same value shares ownership. A different value conflicts unless it is
+        // forced.
         let memory = |value: &str| json!({"spec": {"containers": [{"name": "c", "memory": value}]}});
         assert!(apply(&mut object, &memory("1"), "theirs", false).is_empty());
         let conflicts = apply(&mut object, &memory("2"), "theirs", false);
         assert_eq!(conflicts, [r#"conflict with "ours": .spec.containers.k:{"name":"c"}.memory"#]);
         assert!(apply(&mut object, &memory("2"), "theirs", true).is_empty());
         assert_eq!(object["spec"]["containers"][0]["memory"], "2");
-        // What nobody declares any more goes.
+        // Fields that no manager declares any more are removed.
         assert!(apply(&mut object, &json!({"spec": {}}), "ours", false).is_empty());
         assert_eq!(object["spec"]["containers"], json!([{"name": "c", "memory": "2"}]));
     }

@@ -1,4 +1,4 @@
-//! A stand-in for geth's `bootnode`: makes node keys and tells the ids that enodes carry.
+//! A stand-in for geth's `bootnode`: generates node keys and prints the IDs used in enodes.
 
 #[path = "geth/key.rs"]
 #[cfg_attr(not(test), expect(dead_code, reason = "the node uses the rest"))]

@@ -1,11 +1,13 @@
-//! A package of another architecture is not the host's own one of the same name: not in plans, and not when packages are pruned.
+//! Plans and pruning distinguish a foreign-architecture package from the native package with the
+//! same name.
 
 use super::RPM;
 use super::plans::{Site, install, play};
 use serde_json::{Value, json};
 use tests::Hosts;
 
-/// Three libraries for the host's architecture and for i386, and a game for i386 alone that needs the third.
+/// Builds three libraries for both the native architecture and i386, and an i386-only game that
+/// depends on the third.
 const DEBS: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"; dpkg --add-architecture i386
 make() { mkdir -p $1$2/DEBIAN; printf "Package: x-$1\nVersion: 1\nArchitecture: $2\nMaintainer: a <a@example.org>\n$3\nDescription: for a test\n" >$1$2/DEBIAN/control
   dpkg-deb -b $1$2 /srv/repository/x-$1_1_$2.deb >/dev/null; }
@@ -30,20 +32,20 @@ fn with_debs() -> Option<Site> {
     Some(Site::on(hosts, "apt-get"))
 }
 
-/// The installed packages, by apt's names.
+/// Lists the installed packages by their apt names.
 fn debs(site: &Site) -> String {
     let listed = "dpkg-query -W -f '${Package}:${Architecture}\\n' 'x-*' | sed \"s/:$(dpkg --print-architecture)//\" | sort | xargs";
     site.hosts.sh(0, listed).trim().to_owned()
 }
 
 /// Plans these tasks, and applies the saved plan. Returns the packages that each task changes.
-fn carry_out(site: &Site, tasks: &[Value]) -> Vec<String> {
+fn plan_and_apply(site: &Site, tasks: &[Value]) -> Vec<String> {
     let (planned, _) = site.plan(&json!([play(tasks)]));
     site.engine(&["apply", "plan.json"]);
     planned
 }
 
-/// Gives up all tasks, and removes their packages.
+/// Removes all tasks from the playbook and prunes their packages.
 fn prune(site: &Site) {
     site.plan(&json!([play(&[json!({"ping": {}})])]));
     site.engine(&["apply", "--yes", "-i", "hosts.yaml", "--prune", "--prune-packages", "--prune-max", "99"]);
@@ -53,7 +55,7 @@ fn prune(site: &Site) {
 fn apt_tells_architectures_apart() {
     let Some(site) = with_debs() else { return };
     let tasks = ["x-one:i386", "x-two", "x-game", "x-game", "x-three:native"].map(install);
-    assert_eq!(carry_out(&site, &tasks), ["x-one:i386", "x-two", "x-game:i386 x-three:i386", "x-three"]);
+    assert_eq!(plan_and_apply(&site, &tasks), ["x-one:i386", "x-two", "x-game:i386 x-three:i386", "x-three"]);
     assert_eq!(debs(&site), "x-game:i386 x-one x-one:i386 x-three x-three:i386 x-two x-two:i386");
     assert_eq!(site.plan(&json!([play(&tasks)])).0, [""; 0]);
     prune(&site);
@@ -63,7 +65,7 @@ fn apt_tells_architectures_apart() {
     let file = json!({"apt": {"deb": "/srv/repository/x-one_1_i386.deb"}});
     let tasks =
         [absent("x-two,x-*:all"), install("x-game"), absent("x-game"), json!({"apt": {"autoremove": true}}), file, absent("x-t*:i386")];
-    assert_eq!(carry_out(&site, &tasks), ["x-game:i386 x-three:i386", "x-game:i386", "x-three:i386", "x-one:i386", "x-two:i386"]);
+    assert_eq!(plan_and_apply(&site, &tasks), ["x-game:i386 x-three:i386", "x-game:i386", "x-three:i386", "x-one:i386", "x-two:i386"]);
     assert_eq!(debs(&site), "x-one x-one:i386");
 }
 
@@ -71,8 +73,8 @@ fn apt_tells_architectures_apart() {
 fn a_ledger_without_architectures_does_not_cost_the_host_its_own_packages() {
     let Some(site) = with_debs() else { return };
     site.hosts.sh(0, "apt-get -qq install x-three >/dev/null");
-    carry_out(&site, &["x-one:i386", "x-game"].map(install));
-    // This is how 0.1.0 wrote them down.
+    plan_and_apply(&site, &["x-one:i386", "x-game"].map(install));
+    // Rewrite the ledger in the format of 0.1.0.
     let file = site.hosts.root(0).join("var/lib/engine/ledger.json");
     let current: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
     let deployment = &current["deployments"][0];
@@ -98,8 +100,8 @@ fn dnf_tells_architectures_apart() {
     let site = Site::on(hosts, "dnf");
     let dnf = |name: &str, state: &str| json!({"dnf": {"name": name, "state": state, "disable_gpg_check": true}});
     let rpms = || site.hosts.sh(0, "rpm -qa --qf '%{NAME}.%{ARCH}\\n' | sort | xargs").trim().to_owned();
-    assert_eq!(carry_out(&site, &[dnf("lib", "present"), dnf("lib.i686", "present")]), ["lib", "lib.i686"]);
+    assert_eq!(plan_and_apply(&site, &[dnf("lib", "present"), dnf("lib.i686", "present")]), ["lib", "lib.i686"]);
     assert_eq!(rpms(), "lib.i686 lib.x86_64");
-    assert_eq!(carry_out(&site, &[dnf("lib.i686", "absent"), dnf("lib", "present")]), ["lib.i686"]);
+    assert_eq!(plan_and_apply(&site, &[dnf("lib.i686", "absent"), dnf("lib", "present")]), ["lib.i686"]);
     assert_eq!(rpms(), "lib.x86_64");
 }

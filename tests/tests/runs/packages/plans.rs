@@ -1,12 +1,14 @@
-//! A plan of packages goes on from what its earlier tasks install, and asks the package manager for those of later tasks too.
+//! A package plan builds on what its earlier tasks install, and resolves the packages of later
+//! tasks in the same query.
 
 use super::{MORE_RPMS, RPM, RPMS, count_runs, packages_by_task, runs};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tests::{Hosts, Program};
 
-/// `report` and `alarm` need a mail server, of which a host can have one: `exim` unless it has `postfix`. `viewer` needs one of two
-/// libraries, and `editor` the second. `suite` only collects three others.
+/// `report` and `alarm` need a mail server. A host can have only one, which is `exim` unless
+/// `postfix` is installed. `viewer` needs either of two libraries, and `editor` the second. `suite`
+/// is a metapackage for three others.
 const MAIL: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
 make() { mkdir -p $1/DEBIAN; printf "Package: x-$1\nVersion: $2\nArchitecture: all\nMaintainer: a <a@example.org>\n$3Description: for a test\n" >$1/DEBIAN/control
   dpkg-deb -b $1 $to/x-$1_$2_all.deb >/dev/null; }
@@ -23,14 +25,14 @@ for deb in *.deb; do dpkg-deb -f $deb; echo "Filename: ./$deb"; echo "Size: $(st
 echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.list
 apt-get -qq update"#;
 
-/// A host, and the folder that playbooks for it are in.
+/// A host and the directory for its playbooks.
 pub(super) struct Site {
     pub(super) hosts: Hosts,
     pub(super) folder: TempDir,
 }
 
 impl Site {
-    /// With the repository [`MAIL`].
+    /// Boots a host with the repository [`MAIL`].
     fn new() -> Option<Site> {
         let hosts = Hosts::for_case(1, &[])?;
         hosts.forget_debian(0);
@@ -38,7 +40,7 @@ impl Site {
         Some(Site::on(hosts, "apt-get"))
     }
 
-    /// With this host, on which the runs of `manager` are counted.
+    /// Uses this host, and counts the invocations of `manager` on it.
     pub(super) fn on(hosts: Hosts, manager: &str) -> Site {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
@@ -50,7 +52,8 @@ impl Site {
         Program::engine(words.iter().copied(), self.folder.path(), self.folder.path()).run().expect(0).out
     }
 
-    /// Plans these plays into `plan.json`. Returns the packages that each task of the first one changes, and how often the manager was asked.
+    /// Plans these plays into `plan.json`. Returns the packages that each task of the first play
+    /// changes, and the number of package manager queries.
     pub(super) fn plan(&self, plays: &Value) -> (Vec<String>, usize) {
         std::fs::write(self.folder.path().join("site.yaml"), plays.to_string()).unwrap();
         let plan = self.engine(&["plan", "-i", "hosts.yaml", "--format", "json", "--out", "plan.json"]);
@@ -89,7 +92,7 @@ fn a_plan_goes_on_from_the_packages_of_its_earlier_tasks() {
         (json!({"apt": {"autoremove": true}}), "x-spool"),
     ];
     let expected: Vec<&str> = steps.iter().map(|(_, names)| *names).filter(|names| !names.is_empty()).collect();
-    // With new lists first, the plan leaves versions open.
+    // If the lists are updated first, the plan leaves versions unknown.
     for fetches in [false, true] {
         let first = fetches.then(|| json!({"apt": {"update_cache": true}, "changed_when": false}));
         let tasks: Vec<Value> = first.into_iter().chain(steps.iter().map(|(task, _)| task.clone())).collect();
@@ -97,7 +100,7 @@ fn a_plan_goes_on_from_the_packages_of_its_earlier_tasks() {
         assert_eq!(planned.iter().filter(|names| names.starts_with("x-")).collect::<Vec<_>>(), expected);
     }
     assert_eq!(state(), before);
-    // Nobody waits for an agent's end.
+    // The controller does not wait for the agent to exit.
     let left =
         site.hosts.sh(0, "for try in $(seq 100); do ls /tmp | grep -q ^engine- || break; sleep 0.1; done; find /tmp -name 'engine-*'");
     assert_eq!(left.trim(), "", "the plan's lists and status are gone");
@@ -114,14 +117,14 @@ fn autoremove_leaves_what_a_planned_package_file_needs() {
     site.engine(&["apply", "plan.json"]);
 }
 
-/// Tasks behind which nothing is sent until all before them is over.
-fn waits() -> [Value; 2] {
+/// Tasks that block pipelining until all earlier tasks have finished.
+fn pipeline_barrier() -> [Value; 2] {
     [json!({"stat": {"path": "/srv"}, "register": "seen"}), json!({"debug": {"msg": "{{ seen.stat.exists }}"}})]
 }
 
-/// These tasks, none of which is sent before the one before it is over.
-fn apart(tasks: &[Value]) -> Vec<Value> {
-    tasks.iter().flat_map(|task| [task.clone()].into_iter().chain(waits())).collect()
+/// Separates these tasks, so that none is sent before the previous one has finished.
+fn without_pipelining(tasks: &[Value]) -> Vec<Value> {
+    tasks.iter().flat_map(|task| [task.clone()].into_iter().chain(pipeline_barrier())).collect()
 }
 
 fn with(mut task: Value, keyword: &str, value: Value) -> Value {
@@ -133,15 +136,16 @@ fn with(mut task: Value, keyword: &str, value: Value) -> Value {
 fn a_plan_asks_apt_once_for_the_packages_of_all_its_plays() {
     let Some(site) = Site::new() else { return };
     let looped = with(install("x-{{ letter }}"), "with_items", json!("{{ letters }}"));
-    let first = apart(&[install("x-a"), install("x-report"), with(looped, "loop_control", json!({"loop_var": "letter"}))]);
-    let second = apart(&[with(install("x-none"), "when", json!("letters is defined")), json!({"package": {"name": "x-d,x-e"}})]);
+    let first = without_pipelining(&[install("x-a"), install("x-report"), with(looped, "loop_control", json!({"loop_var": "letter"}))]);
+    let second = without_pipelining(&[with(install("x-none"), "when", json!("letters is defined")), json!({"package": {"name": "x-d,x-e"}})]);
     let plays = json!([with(play(&first), "vars", json!({"letters": ["b", "c"]})), play(&second)]);
     let (planned, asked) = site.plan(&plays);
     assert_eq!((planned, asked), (["x-a", "x-exim x-report x-spool", "x-b x-c"].map(String::from).into(), 1));
     site.engine(&["apply", "plan.json"]);
 
-    // What a file names is known only once it is included, but then for all items of the loop.
-    std::fs::write(site.folder.path().join("one.yaml"), json!(apart(&[install("x-{{ item }}")])).to_string()).unwrap();
+    // An included file's packages are known only once it is included, but then for all loop items
+    // at once.
+    std::fs::write(site.folder.path().join("one.yaml"), json!(without_pipelining(&[install("x-{{ item }}")])).to_string()).unwrap();
     runs(&site.hosts, 0, ".");
     let (planned, asked) = site.plan(&json!([play(&[json!({"include_tasks": "one.yaml", "loop": ["f", "g", "h"]})])]));
     assert_eq!((planned, asked), (["x-f", "x-g", "x-h"].map(String::from).into(), 1));
@@ -155,7 +159,7 @@ fn a_plan_asks_dnf_for_the_packages_of_all_its_tasks_too() {
     let install = |name: &str| json!({"dnf": {"name": name}});
     let never = with(install("wiki"), "when", json!("late"));
     let tasks = [install("tool1"), json!({"set_fact": {"late": false}}), never, install("news"), install("tool2"), install("tool3")];
-    let (planned, asked) = site.plan(&json!([play(&apart(&tasks))]));
+    let (planned, asked) = site.plan(&json!([play(&without_pipelining(&tasks))]));
     assert_eq!(planned, ["lib tool1", "news web", "tool2", "tool3"]);
     assert_eq!(asked, 1);
 }
@@ -168,14 +172,15 @@ fn packages_of_tasks_that_never_run_change_nothing_in_a_plan() {
     let (asks, others) = (["x-a", "x-viewer", "x-player", "x-report"], ["x-editor", "x-free", "x-postfix", "x-none"]);
     let expected = ["x-a", "x-gtk x-viewer", "x-codec x-player", "x-exim x-report x-spool"];
     for (number, other) in others.iter().enumerate() {
-        // Each may sway apt for one task, which is the first to have a share in the transaction.
+        // Each skipped package could change apt's choice for one task, which is the first to use
+        // the combined transaction.
         let own = (number + 1) % asks.len();
-        let tasks = apart(&[install("x-b"), late.clone(), never(other), install(asks[own])]);
+        let tasks = without_pipelining(&[install("x-b"), late.clone(), never(other), install(asks[own])]);
         assert_eq!(site.plan(&json!([play(&tasks)])).0, ["x-b", expected[own]], "with {other}");
     }
     let tasks =
         [vec![install("x-b"), late], [&others[..], &["x-exim"]].concat().into_iter().map(never).collect(), asks.map(install).into()];
-    assert_eq!(site.plan(&json!([play(&apart(&tasks.concat()))])).0[1..], expected, "with some that do not go together");
+    assert_eq!(site.plan(&json!([play(&without_pipelining(&tasks.concat()))])).0[1..], expected, "with some that do not go together");
     site.engine(&["apply", "plan.json"]);
 }
 
@@ -195,7 +200,7 @@ fn a_guess_at_later_packages_runs_nothing_and_tells_no_secret() {
         install("x-f"),
     ];
     let never = never.map(|task| with(task, "when", json!("late")));
-    let tasks = [apart(&[install("x-a"), json!({"set_fact": {"late": false}})]), never.into()].concat();
+    let tasks = [without_pipelining(&[install("x-a"), json!({"set_fact": {"late": false}})]), never.into()].concat();
     std::fs::write(site.folder.path().join("site.yaml"), json!([play(&tasks)]).to_string()).unwrap();
     site.engine(&["plan", "-i", "hosts.yaml"]);
     assert_eq!(site.hosts.sh(0, "sed 's/.* -- //' /run/runs").trim(), "x-a x-f");

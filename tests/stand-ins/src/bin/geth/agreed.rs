@@ -1,4 +1,4 @@
-//! What the members agree on, entry by entry: who is a member, whose ids are spent, and the chain.
+//! The replicated state, built entry by entry: the members, the retired IDs and the chain.
 
 use crate::key::Enode;
 use serde::{Deserialize, Serialize};
@@ -7,7 +7,7 @@ use sha3::{Digest, Keccak256};
 use stand_ins::links::hex;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// One thing to agree on.
+/// A change recorded in the Raft log.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "what", rename_all = "snake_case")]
 pub(crate) enum Change {
@@ -17,7 +17,7 @@ pub(crate) enum Change {
         transactions: Vec<String>,
         time: u64,
     },
-    /// `raft_id` 0 asks the leader to give it the next one.
+    /// A `raft_id` of 0 asks the leader to assign the next ID.
     Add {
         raft_id: u16,
         enode: String,
@@ -45,7 +45,7 @@ pub(crate) struct Block {
     pub(crate) time: u64,
 }
 
-/// The sum of all entries that a majority confirmed.
+/// The state that results from all committed entries.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Agreed {
     pub(crate) members: BTreeMap<u16, Member>,
@@ -53,13 +53,13 @@ pub(crate) struct Agreed {
     pub(crate) blocks: Vec<Block>,
 }
 
-/// The digest of a text, as geth writes hashes; of JSON here, of RLP there.
+/// Hashes a string and formats it as geth does. The stand-in hashes JSON, whereas geth hashes RLP.
 pub(crate) fn keccak(text: &str) -> String {
     format!("0x{}", hex(&Keccak256::digest(text.as_bytes())))
 }
 
 impl Agreed {
-    /// What a cluster of these enodes begins with: the first has id 1.
+    /// Returns the initial state of a cluster of these enodes. The first has ID 1.
     pub(crate) fn new(initial: &[String], genesis: &str) -> Result<Agreed, String> {
         let member = |(index, text): (usize, &String)| {
             let id = u16::try_from(index + 1).map_err(|_| "too many enodes".to_owned())?;
@@ -70,7 +70,7 @@ impl Agreed {
         Ok(Agreed { members, removed: BTreeSet::new(), blocks: vec![first] })
     }
 
-    /// What a change needs to make sense now; an `Add` gets its id.
+    /// Validates a change against the current state and assigns an ID to an `Add`.
     pub(crate) fn checked(&self, change: Change) -> Result<Change, String> {
         match change {
             Change::Add { enode, learner, .. } => {
@@ -95,7 +95,7 @@ impl Agreed {
         }
     }
 
-    /// Takes a confirmed entry in.
+    /// Applies a committed entry.
     pub(crate) fn apply(&mut self, change: &Change) {
         match change {
             Change::Lead => {}
@@ -121,7 +121,7 @@ impl Agreed {
         }
     }
 
-    /// Ids of those whose vote counts.
+    /// Returns the IDs of the voting members.
     pub(crate) fn voters(&self) -> Vec<u16> {
         self.members.iter().filter(|(_, m)| !m.learner).map(|(id, _)| *id).collect()
     }
@@ -130,14 +130,14 @@ impl Agreed {
         &self.blocks[self.blocks.len() - 1]
     }
 
-    /// A block as `eth_getBlockByNumber` answers it.
+    /// Returns a block in the format of `eth_getBlockByNumber`.
     pub(crate) fn block(&self, number: usize) -> Value {
         let Some(block) = self.blocks.get(number) else { return Value::Null };
         json!({"number": format!("0x{number:x}"), "hash": block.hash, "parentHash": block.parent,
             "timestamp": format!("0x{:x}", block.time), "transactions": block.transactions})
     }
 
-    /// Which block holds a transaction.
+    /// Returns a receipt that names the block containing a transaction.
     pub(crate) fn receipt(&self, transaction: &str) -> Value {
         let found = self.blocks.iter().position(|b| b.transactions.iter().any(|t| t == transaction));
         found.map_or(

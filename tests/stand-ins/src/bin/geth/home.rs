@@ -1,4 +1,4 @@
-//! A node's folder: its genesis, its key, its list of nodes, and what it has agreed to.
+//! A node's data directory: its genesis, key, node list and Raft state.
 
 use crate::Error;
 use crate::agreed::{Change, keccak};
@@ -13,21 +13,21 @@ const GENESIS: &str = "geth/chaindata/genesis.json";
 const STATE: &str = "raft-wal/state.json";
 const LOG: &str = "raft-wal/log";
 
-/// An entry of the log.
+/// A Raft log entry.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Entry {
     pub(crate) term: u64,
     pub(crate) change: Change,
 }
 
-/// What a member must not forget, beside the log.
+/// A member's persistent state, apart from the log.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct State {
     pub(crate) raft_id: u16,
     pub(crate) term: u64,
     pub(crate) voted: Option<u16>,
     pub(crate) commit: usize,
-    /// The list that the cluster began with.
+    /// The cluster's initial node list.
     pub(crate) initial: Vec<String>,
 }
 
@@ -47,7 +47,7 @@ fn parse<T: serde::de::DeserializeOwned>(path: &Path, text: &str) -> Result<T, E
     serde_json::from_str(text).map_err(|cause| Error::Json { path: path.to_owned(), cause })
 }
 
-/// Writes a file whole or not at all.
+/// Writes a file atomically.
 pub(crate) fn write(path: &Path, text: &str) -> Result<(), Error> {
     let new = path.with_extension("new");
     let write = || {
@@ -60,7 +60,7 @@ pub(crate) fn write(path: &Path, text: &str) -> Result<(), Error> {
     write().map_err(io(path))
 }
 
-/// Writes the first block; refuses another one over a chain.
+/// Writes the genesis block. Fails if the chain already has a different one.
 pub(crate) fn init(datadir: &Path, genesis: &Path) -> Result<String, Error> {
     let text = read(genesis)?.ok_or_else(|| Error::Words(format!("there is no {}", genesis.display())))?;
     let document: Value = parse(genesis, &text)?;
@@ -75,13 +75,13 @@ pub(crate) fn init(datadir: &Path, genesis: &Path) -> Result<String, Error> {
     }
 }
 
-/// The hash of the first block.
+/// Returns the hash of the genesis block.
 pub(crate) fn genesis(datadir: &Path) -> Result<String, Error> {
     let text = read(&datadir.join(GENESIS))?;
     text.map(|text| keccak(&text)).ok_or_else(|| Error::Words(format!("{}: run init first", datadir.display())))
 }
 
-/// The node's key; made where there is none, as geth does.
+/// Returns the node's key, generating it if it is missing, as geth does.
 pub(crate) fn key(datadir: &Path) -> Result<Key, Error> {
     let path = datadir.join("nodekey");
     if let Some(text) = read(&path)? {
@@ -91,14 +91,14 @@ pub(crate) fn key(datadir: &Path) -> Result<Key, Error> {
     write(&path, &key.private()).map(|()| key)
 }
 
-/// The list of nodes, in its order.
+/// Returns the node list in file order.
 pub(crate) fn static_nodes(datadir: &Path) -> Result<Vec<String>, Error> {
     let path = datadir.join("static-nodes.json");
     let text = read(&path)?.ok_or_else(|| Error::Words(format!("there is no {}", path.display())))?;
     parse(&path, &text)
 }
 
-/// What a member wrote down.
+/// A member's persistent storage.
 pub(crate) struct Ledger {
     state: PathBuf,
     log: PathBuf,
@@ -109,11 +109,11 @@ impl Ledger {
         Ledger { state: datadir.join(STATE), log: datadir.join(LOG) }
     }
 
-    /// All of it; `None` before the first start.
+    /// Reads the state and the log. Returns `None` before the first start.
     pub(crate) fn read(&self) -> Result<Option<(State, Vec<Entry>)>, Error> {
         let Some(text) = read(&self.state)? else { return Ok(None) };
         let log = read(&self.log)?.unwrap_or_default();
-        // A line cut short was never confirmed to anybody.
+        // A truncated line was never acknowledged, so it can be dropped.
         let whole = log.split_inclusive('\n').filter(|line| line.ends_with('\n'));
         let entries = whole.map(|line| parse(&self.log, line)).collect::<Result<_, _>>()?;
         Ok(Some((parse(&self.state, &text)?, entries)))
@@ -123,7 +123,7 @@ impl Ledger {
         write(&self.state, &serde_json::json!(state).to_string())
     }
 
-    /// Writes the entries from this index on; what stood there goes.
+    /// Writes the entries starting at index `from`, replacing any that were there.
     pub(crate) fn write_from(&self, log: &[Entry], from: usize, replaces: bool) -> Result<(), Error> {
         let lines = |entries: &[Entry]| entries.iter().map(|e| format!("{}\n", serde_json::json!(e))).collect::<String>();
         if replaces || !self.log.exists() {

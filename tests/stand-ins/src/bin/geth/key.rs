@@ -1,4 +1,4 @@
-//! Node keys as geth has them, and the enodes that name nodes.
+//! Node keys in geth's format, and the enode URLs that identify nodes.
 
 use k256::ecdsa::signature::{Signer, Verifier};
 use k256::ecdsa::{Signature, SigningKey, VerifyingKey};
@@ -16,7 +16,7 @@ fn unhex(text: &str) -> Option<Vec<u8>> {
 }
 
 impl Key {
-    /// A new one.
+    /// Generates a random key.
     pub(crate) fn generate() -> std::io::Result<Key> {
         loop {
             if let Ok(key) = SigningKey::from_slice(&random::<32>()?) {
@@ -25,29 +25,29 @@ impl Key {
         }
     }
 
-    /// Reads 64 hexadecimal digits, as `nodekey` holds them.
+    /// Parses 64 hexadecimal digits, as stored in `nodekey`.
     pub(crate) fn parse(text: &str) -> Option<Key> {
         SigningKey::from_slice(&unhex(text.trim())?).ok().map(Key)
     }
 
-    /// Those digits.
+    /// Returns the private key as hexadecimal digits.
     pub(crate) fn private(&self) -> String {
         hex(&self.0.to_bytes())
     }
 
-    /// The id by which peers know it: the point without its first byte.
+    /// Returns the node ID: the uncompressed public point without its first byte.
     pub(crate) fn id(&self) -> String {
         hex(&self.0.verifying_key().to_encoded_point(false).as_bytes()[1..])
     }
 
-    /// The signature of a message.
+    /// Signs a message.
     pub(crate) fn sign(&self, message: &str) -> String {
         let signature: Signature = self.0.sign(message.as_bytes());
         hex(&signature.to_bytes())
     }
 }
 
-/// Whether the key of this id signed the message.
+/// Whether the message was signed by the key with this ID.
 pub(crate) fn is_signed(id: &str, message: &str, signature: &str) -> bool {
     let checked = || {
         let key = VerifyingKey::from_sec1_bytes(&unhex(&format!("04{id}"))?).ok()?;

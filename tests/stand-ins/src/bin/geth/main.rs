@@ -1,9 +1,11 @@
-//! A stand-in for GoQuorum's `geth` with Raft, which cannot be had here: the same options, files, ports and JSON-RPC, real
-//! keys, a real election and a real log of members and blocks between real processes.
+//! A stand-in for GoQuorum's `geth` with Raft, which is not available to the tests. It has the same
+//! options, files, ports and JSON-RPC, with real keys, real elections and a real log of members and
+//! blocks, replicated between real processes.
 //!
-//! What it is not: there is no virtual machine, a transaction is any text and not checked, hashes are of JSON, and the
-//! connections between nodes speak lines of JSON of their own. As with Quorum's Raft, a block is made only when there are
-//! transactions. Where Quorum lets a wrong list of nodes or a start before `raft_addPeer` hang, this program ends and says why.
+//! Unlike the original, it has no virtual machine, accepts any string as a transaction, hashes
+//! JSON, and uses its own JSON-lines protocol between nodes. As with Quorum's Raft, a block is
+//! created only if there are transactions. Where Quorum would hang, on a wrong node list or a start
+//! before `raft_addPeer`, this program exits with an explanation.
 
 mod agreed;
 mod home;
@@ -17,7 +19,7 @@ use clap::{Args, Parser, Subcommand};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-/// Why the program stopped.
+/// A fatal error.
 #[derive(Debug, thiserror::Error)]
 enum Error {
     #[error("{path}: {cause}")]

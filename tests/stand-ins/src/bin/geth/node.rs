@@ -1,4 +1,4 @@
-//! A running node: its member of the cluster, its connections to the others, its services.
+//! A running node: its Raft member, peer connections and services.
 
 use crate::home::{self, Ledger};
 use crate::key::{Enode, Key, is_signed};
@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-/// Whose key proves what, and which genesis both ends must have.
+/// The node's identity in the handshake: its key, and the genesis that both ends must share.
 pub(crate) struct Own {
     key: Key,
     genesis: String,
@@ -46,7 +46,7 @@ fn listen(address: &str) -> Result<TcpListener, Error> {
     TcpListener::bind(address).map_err(|cause| Error::Listen { address: address.to_owned(), cause })
 }
 
-/// Runs until killed, removed or refused.
+/// Runs until the node is killed, removed or rejected.
 pub(crate) fn run(datadir: &Path, options: &Options) -> Result<(), Error> {
     if !options.raft {
         return Err(Error::Words("this stand-in knows no other consensus than --raft".into()));
@@ -77,7 +77,7 @@ pub(crate) fn run(datadir: &Path, options: &Options) -> Result<(), Error> {
 }
 
 impl Node {
-    /// Dials whoever is a member.
+    /// Keeps a connection open to every other member.
     fn keep_linked(self: &Arc<Self>) {
         let mut dialed: BTreeSet<u16> = BTreeSet::new();
         loop {

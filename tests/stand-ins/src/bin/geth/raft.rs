@@ -1,7 +1,8 @@
-//! A member of the cluster: elections, the log, and who may speak.
+//! A Raft member: elections, log replication and membership checks.
 //!
-//! The rules are Raft's: one vote a term, the longest log wins, an entry counts once a majority of the voters has it, a
-//! leader that reaches no majority steps down. Membership is part of the log, one change at a time.
+//! It follows Raft's rules: one vote per term, the most up-to-date log wins, an entry is committed
+//! once a majority of voters has it, and a leader that cannot reach a majority steps down.
+//! Membership changes go through the log, one at a time.
 
 use crate::agreed::{Agreed, Change};
 use crate::home::{Entry, Ledger, State};
@@ -15,14 +16,14 @@ use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 const TICK: Duration = Duration::from_millis(50);
-/// How long a leader may be silent.
-const PATIENCE: Duration = Duration::from_millis(600);
-/// How long a node that joins waits for the cluster to call.
-const JOIN: Duration = Duration::from_secs(10);
-/// How long a change may take to be confirmed.
-const CONFIRM: Duration = Duration::from_secs(5);
-/// Entries sent at once.
-const BATCH: usize = 500;
+/// The minimum time without a heartbeat before an election starts.
+const ELECTION_TIMEOUT: Duration = Duration::from_millis(600);
+/// How long a joining node waits to be contacted by the cluster.
+const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a change may take to be committed.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
+/// The maximum number of entries per message.
+const MAX_BATCH_ENTRIES: usize = 500;
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum Role {
@@ -31,7 +32,7 @@ pub(crate) enum Role {
     Leader,
 }
 
-/// What changes while it runs.
+/// The member's mutable state.
 pub(crate) struct Now {
     pub(crate) agreed: Agreed,
     pub(crate) role: Role,
@@ -41,11 +42,11 @@ pub(crate) struct Now {
     log: Vec<Entry>,
     heard: Instant,
     patience: Duration,
-    /// Per member: how much of the log it has, when it last answered, and whether a message is under way.
+    /// Per member: its log length, when it last responded, and whether a message is in flight.
     has: BTreeMap<u16, usize>,
     answered: BTreeMap<u16, Instant>,
     busy: BTreeSet<u16>,
-    /// Those that are still told that they were removed.
+    /// Removed members that are still being notified of their removal.
     leaving: BTreeMap<u16, (Enode, Instant)>,
     refused_by: BTreeSet<u16>,
     minted: Instant,
@@ -61,7 +62,7 @@ pub(crate) struct Raft {
     now: Mutex<Now>,
 }
 
-/// How a node comes to its cluster.
+/// The parameters with which a node starts or joins its cluster.
 pub(crate) struct Start {
     pub(crate) enode: Enode,
     pub(crate) genesis: String,
@@ -70,18 +71,18 @@ pub(crate) struct Start {
     pub(crate) block_time: Duration,
 }
 
-fn give_up(why: &str) -> ! {
+fn exit_with_error(why: &str) -> ! {
     eprintln!("Fatal: {why}");
     std::process::exit(1)
 }
 
 fn patience() -> Duration {
     let more = random::<2>().map_or(0, |b| u64::from(u16::from_le_bytes(b)) % 600);
-    PATIENCE + Duration::from_millis(more)
+    ELECTION_TIMEOUT + Duration::from_millis(more)
 }
 
-/// The id a new member begins with, and the list its cluster began with.
-fn begin(start: &Start) -> Result<State, String> {
+/// Returns a new member's initial state: its ID and its cluster's initial node list.
+fn initial_state(start: &Start) -> Result<State, String> {
     if let Some(raft_id) = start.joins {
         return Ok(State { raft_id, ..State::default() });
     }
@@ -100,7 +101,7 @@ impl Raft {
                 return Err(format!("this node is {} already: --raftjoinexisting names another id", state.raft_id));
             }
             Some(kept) => kept,
-            None => (begin(&start)?, Vec::new()),
+            None => (initial_state(&start)?, Vec::new()),
         };
         ledger.save(&state).and_then(|()| ledger.write_from(&log, 0, true)).map_err(words)?;
         let mut agreed = Agreed::new(&state.initial, &start.genesis)?;
@@ -139,21 +140,21 @@ impl Raft {
         loop {
             thread::sleep(TICK);
             let mut now = self.now();
-            if now.state.initial.is_empty() && began.elapsed() > JOIN {
-                give_up("no member of a cluster called: was this node added by raft_addPeer, and is its id right?");
+            if now.state.initial.is_empty() && began.elapsed() > JOIN_TIMEOUT {
+                exit_with_error("no member of a cluster called: was this node added by raft_addPeer, and is its id right?");
             }
             if now.role == Role::Leader {
                 self.lead(&mut now);
             } else if now.agreed.voters().contains(&self.id) && now.heard.elapsed() > now.patience {
-                self.stand(&mut now);
+                self.start_election(&mut now);
             }
-            self.hand_over(&mut now);
+            self.forward_transactions(&mut now);
         }
     }
 
     fn save(&self, now: &Now) {
         if let Err(error) = self.ledger.save(&now.state) {
-            give_up(&error.to_string());
+            exit_with_error(&error.to_string());
         }
     }
 
@@ -161,8 +162,8 @@ impl Raft {
         Cluster { genesis: self.genesis.clone(), initial: now.state.initial.clone() }
     }
 
-    /// Asks everybody for their vote.
-    fn stand(self: &Arc<Self>, now: &mut Now) {
+    /// Starts an election by requesting votes from all voters.
+    fn start_election(self: &Arc<Self>, now: &mut Now) {
         now.state.term += 1;
         now.state.voted = Some(self.id);
         (now.role, now.leader, now.heard, now.patience) = (Role::Candidate, None, Instant::now(), patience());
@@ -199,17 +200,18 @@ impl Raft {
         }
     }
 
-    /// What any answer says about this member.
+    /// Handles what is common to all responses: rejections and newer terms.
     fn heed(&self, now: &mut Now, from: u16, answer: &Answer) {
         if let Some(why) = &answer.refused {
             println!("{from} refused: {why}");
             now.refused_by.insert(from);
-            // Everybody else has another list, genesis or history: it is this node that is wrong.
+            // If half of the members reject this node's list, genesis or history, this node is the
+            // misconfigured one.
             if now.state.commit == 0 && now.refused_by.len() * 2 >= now.agreed.members.len() {
-                give_up(why);
+                exit_with_error(why);
             }
             if why.contains("was removed") {
-                give_up(why);
+                exit_with_error(why);
             }
         }
         if answer.term > now.state.term {
@@ -228,12 +230,12 @@ impl Raft {
     fn append(&self, now: &mut Now, change: Change) {
         now.log.push(Entry { term: now.state.term, change });
         if let Err(error) = self.ledger.write_from(&now.log, now.log.len() - 1, false) {
-            give_up(&error.to_string());
+            exit_with_error(&error.to_string());
         }
         self.confirm(now);
     }
 
-    /// Counts what a majority has.
+    /// Commits the entries that a majority has.
     fn confirm(&self, now: &mut Now) {
         let voters = now.agreed.voters();
         let own = now.log.len();
@@ -260,21 +262,21 @@ impl Raft {
         self.save(now);
         let own = now.agreed.members.get(&self.id);
         if own.is_some_and(|m| m.enode.id != self.enode.id) {
-            give_up(&format!("raft id {} is another node's", self.id));
+            exit_with_error(&format!("raft id {} is another node's", self.id));
         }
         if now.agreed.removed.contains(&self.id) {
-            // Others are told first.
+            // Delay the exit, so that the other members are notified first.
             let why = format!("raft id {} was removed from the cluster", self.id);
             thread::spawn(move || {
                 thread::sleep(Duration::from_secs(1));
-                give_up(&why)
+                exit_with_error(&why)
             });
         }
     }
 
     fn lead(self: &Arc<Self>, now: &mut Now) {
         let voters = now.agreed.voters();
-        let near = |id: &&u16| **id == self.id || now.answered.get(*id).is_some_and(|at| at.elapsed() < PATIENCE * 2);
+        let near = |id: &&u16| **id == self.id || now.answered.get(*id).is_some_and(|at| at.elapsed() < ELECTION_TIMEOUT * 2);
         if voters.iter().filter(near).count() * 2 <= voters.len() {
             println!("{} reaches no majority", self.id);
             (now.heard, now.patience) = (Instant::now(), patience());
@@ -291,14 +293,14 @@ impl Raft {
         let all: Vec<(u16, Enode)> = members.chain(now.leaving.iter().map(|(id, (e, _))| (*id, e.clone()))).collect();
         for (id, enode) in all {
             if id != self.id && now.busy.insert(id) {
-                self.tell(now, id, enode);
+                self.send_entries(now, id, enode);
             }
         }
     }
 
-    fn tell(self: &Arc<Self>, now: &Now, id: u16, enode: Enode) {
+    fn send_entries(self: &Arc<Self>, now: &Now, id: u16, enode: Enode) {
         let before = now.has.get(&id).copied().unwrap_or(0).min(now.log.len());
-        let entries = now.log[before..].iter().take(BATCH).cloned().collect();
+        let entries = now.log[before..].iter().take(MAX_BATCH_ENTRIES).cloned().collect();
         let before_term = if before == 0 { 0 } else { now.log[before - 1].term };
         let (term, commit) = (now.state.term, now.state.commit);
         let message = Message::Append { cluster: self.cluster(now), term, from: self.id, to: id, before, before_term, entries, commit };
@@ -320,8 +322,8 @@ impl Raft {
         });
     }
 
-    /// Brings waiting transactions to the leader.
-    fn hand_over(self: &Arc<Self>, now: &mut Now) {
+    /// Forwards pending transactions to the leader.
+    fn forward_transactions(self: &Arc<Self>, now: &mut Now) {
         let leader = now.leader.filter(|id| *id != self.id).and_then(|id| now.agreed.members.get(&id));
         let Some(enode) = leader.map(|m| m.enode.clone()).filter(|_| !now.pool.is_empty()) else { return };
         let transactions = std::mem::take(&mut now.pool);
@@ -333,7 +335,7 @@ impl Raft {
         });
     }
 
-    /// Has the cluster agree to a change of its members; the id it is about.
+    /// Commits a membership change through the leader and returns the affected member's ID.
     pub(crate) fn propose(&self, change: Change) -> Result<u16, String> {
         let leader = {
             let now = self.now();
@@ -359,7 +361,7 @@ impl Raft {
             self.append(&mut now, change);
             (now.log.len(), now.state.term, raft_id)
         };
-        let end = Instant::now() + CONFIRM;
+        let end = Instant::now() + COMMIT_TIMEOUT;
         while Instant::now() < end {
             let now = self.now();
             if now.state.commit >= index && now.log[index - 1].term == term {
@@ -371,7 +373,7 @@ impl Raft {
         Err("no majority confirmed it in time; it may still happen".into())
     }
 
-    /// Answers another member.
+    /// Handles a message from another member.
     pub(crate) fn answer(&self, message: Message) -> Answer {
         if let Message::Propose { change } = message {
             return match self.settle(change) {
@@ -389,7 +391,7 @@ impl Raft {
                     self.accepts(&mut now, &cluster, from)
                         .map(|()| self.take(&mut now, (term, from), (before, before_term), entries, commit))
                 } else {
-                    give_up(&format!("the cluster added this node as {to}, but it was started as {}", self.id))
+                    exit_with_error(&format!("the cluster added this node as {to}, but it was started as {}", self.id))
                 }
             }
             Message::Pool { transactions } => {
@@ -402,7 +404,7 @@ impl Raft {
         Answer { term: now.state.term, agrees, refused, has: now.log.len(), raft_id: 0 }
     }
 
-    /// Whether somebody is of the same cluster, and still.
+    /// Checks that the sender belongs to the same cluster and has not been removed.
     fn accepts(&self, now: &mut Now, cluster: &Cluster, from: u16) -> Result<(), String> {
         if cluster.genesis != self.genesis {
             return Err(format!("{} has another genesis", self.id));
@@ -421,7 +423,7 @@ impl Raft {
     }
 
     fn vote(&self, now: &mut Now, term: u64, from: u16, theirs: (u64, usize)) -> bool {
-        let led = now.leader.is_some() && (now.role == Role::Leader || now.heard.elapsed() < PATIENCE);
+        let led = now.leader.is_some() && (now.role == Role::Leader || now.heard.elapsed() < ELECTION_TIMEOUT);
         if led || term < now.state.term {
             return false;
         }
@@ -446,7 +448,8 @@ impl Raft {
         now.heard = Instant::now();
         let fits = before == 0 || now.log.get(before - 1).is_some_and(|e| e.term == before_term);
         if !fits {
-            // What is not confirmed may be wrong: the leader goes on from what is.
+            // Uncommitted entries may be wrong, so drop them and let the leader resend from the
+            // commit index.
             let keep = now.state.commit;
             self.replace(now, keep, Vec::new());
             return false;
@@ -462,13 +465,13 @@ impl Raft {
         true
     }
 
-    /// Puts entries behind the first `keep` ones.
+    /// Replaces everything after the first `keep` entries with `entries`.
     fn replace(&self, now: &mut Now, keep: usize, entries: Vec<Entry>) {
         let replaces = keep < now.log.len();
         now.log.truncate(keep);
         now.log.extend(entries);
         if let Err(error) = self.ledger.write_from(&now.log, keep, replaces) {
-            give_up(&error.to_string());
+            exit_with_error(&error.to_string());
         }
     }
 }

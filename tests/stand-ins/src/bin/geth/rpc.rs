@@ -6,7 +6,7 @@ use crate::raft::Role;
 use serde_json::{Value, json};
 use stand_ins::http::Request;
 
-/// Answers one request.
+/// Handles one request.
 pub(crate) fn answer(node: &Node, request: &Request) -> (u16, Value) {
     let Ok(asked) = serde_json::from_slice::<Value>(&request.body) else {
         return (200, json!({"jsonrpc": "2.0", "id": null, "error": {"code": -32700, "message": "parse error"}}));
@@ -33,10 +33,10 @@ fn call(node: &Node, method: &str, params: &Value) -> Result<Value, String> {
         }
         "raft_addPeer" | "raft_addLearner" => {
             let learner = method == "raft_addLearner";
-            changing(node, Change::Add { raft_id: 0, enode: text()?.to_owned(), learner }).map(Value::from)
+            change_membership(node, Change::Add { raft_id: 0, enode: text()?.to_owned(), learner }).map(Value::from)
         }
-        "raft_promoteToPeer" => changing(node, Change::Promote { raft_id: raft_id()? }).map(|_| true.into()),
-        "raft_removePeer" => changing(node, Change::Remove { raft_id: raft_id()? }).map(|_| Value::Null),
+        "raft_promoteToPeer" => change_membership(node, Change::Promote { raft_id: raft_id()? }).map(|_| true.into()),
+        "raft_removePeer" => change_membership(node, Change::Remove { raft_id: raft_id()? }).map(|_| Value::Null),
         "admin_nodeInfo" => Ok(json!({"id": node.enode.id, "enode": node.enode.to_string(), "ip": node.enode.host,
             "name": format!("Geth/stand-in/{}", env!("CARGO_PKG_VERSION")), "ports": {"discovery": 0, "listener": node.enode.port},
             "protocols": {"eth": {"genesis": agreed().blocks[0].hash}}})),
@@ -66,14 +66,14 @@ fn call(node: &Node, method: &str, params: &Value) -> Result<Value, String> {
     }
 }
 
-fn changing(node: &Node, change: Change) -> Result<u16, String> {
+fn change_membership(node: &Node, change: Change) -> Result<u16, String> {
     if role(node, node.raft.id) == "learner" {
         return Err("a learner cannot change who is a member".into());
     }
     node.raft.propose(change)
 }
 
-/// `minter`, `verifier`, `learner`, or nothing while there is no leader.
+/// Returns `minter`, `verifier` or `learner`, or an empty string while there is no leader.
 fn role(node: &Node, id: u16) -> &'static str {
     let now = node.raft.now();
     match now.agreed.members.get(&id) {

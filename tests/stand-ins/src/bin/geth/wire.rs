@@ -1,4 +1,4 @@
-//! What members say to each other on the raft port: a message and its answer, each a line of JSON, one connection each.
+//! The protocol on the Raft port: one request and one response per connection, each a line of JSON.
 
 use crate::agreed::Change;
 use crate::home::Entry;
@@ -11,12 +11,12 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-const LONGEST: u64 = 64 << 20;
-const CONNECT: Duration = Duration::from_millis(300);
-/// A proposal waits for its confirmation.
-const ANSWER: Duration = Duration::from_secs(6);
+const MAX_MESSAGE_BYTES: u64 = 64 << 20;
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(300);
+/// Long enough for a proposal to be committed.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(6);
 
-/// What makes a cluster this one.
+/// Identifies a cluster.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Cluster {
     pub(crate) genesis: String,
@@ -36,33 +36,33 @@ pub(crate) enum Message {
 pub(crate) struct Answer {
     pub(crate) term: u64,
     pub(crate) agrees: bool,
-    /// Why the other is no partner, or the change cannot be.
+    /// Why the sender or its proposed change was rejected.
     pub(crate) refused: Option<String>,
-    /// How many entries it has.
+    /// The length of the responder's log.
     pub(crate) has: usize,
-    /// The member that a change was about.
+    /// The member affected by a change.
     pub(crate) raft_id: u16,
 }
 
-/// A member's answer; `None` when it does not give one in time.
+/// Sends a message to a member. Returns `None` if it does not respond in time.
 pub(crate) fn ask(enode: &Enode, message: &Message) -> Option<Answer> {
     let address = (enode.host.as_str(), enode.raft_port).to_socket_addrs().ok()?.next()?;
-    let mut stream = TcpStream::connect_timeout(&address, CONNECT).ok()?;
-    stream.set_read_timeout(Some(ANSWER)).ok()?;
+    let mut stream = TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).ok()?;
+    stream.set_read_timeout(Some(RESPONSE_TIMEOUT)).ok()?;
     stream.write_all(format!("{}\n", serde_json::json!(message)).as_bytes()).ok()?;
     let mut line = String::new();
     BufReader::new(stream).read_line(&mut line).ok()?;
     serde_json::from_str(&line).ok()
 }
 
-/// Answers for ever.
+/// Serves requests forever.
 pub(crate) fn serve(listener: &TcpListener, raft: &Arc<Raft>) {
     for mut stream in listener.incoming().flatten() {
         let raft = Arc::clone(raft);
         thread::spawn(move || -> std::io::Result<()> {
             stream.set_read_timeout(Some(Duration::from_secs(2)))?;
             let mut line = String::new();
-            BufReader::new(stream.try_clone()?).take(LONGEST).read_line(&mut line)?;
+            BufReader::new(stream.try_clone()?).take(MAX_MESSAGE_BYTES).read_line(&mut line)?;
             let message = serde_json::from_str(&line)?;
             stream.write_all(format!("{}\n", serde_json::json!(raft.answer(message))).as_bytes())
         });

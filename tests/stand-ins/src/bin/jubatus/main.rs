@@ -1,9 +1,11 @@
-//! Stand-ins for Jubatus' programs, by the name they are called: `jubavisor`, `jubaTYPE`, `jubaTYPE_proxy`.
+//! Stand-ins for the Jubatus programs, selected by executable name: `jubavisor`, `jubaTYPE` and
+//! `jubaTYPE_proxy`.
 //!
-//! What they do with ZooKeeper is as in Jubatus: a server reads its configuration from `/jubatus/config/TYPE/NAME` and
-//! registers in `/jubatus/actors/TYPE/NAME/nodes`, supervisors and proxies in places of their own, all by nodes that end
-//! with their session. What they answer is their own: a server says in JSON who it is, a proxy reads the cluster's name and
-//! passes on what one of its servers says. They learn nothing.
+//! They use ZooKeeper as Jubatus does: a server reads its configuration from
+//! `/jubatus/config/TYPE/NAME` and registers in `/jubatus/actors/TYPE/NAME/nodes`, and supervisors
+//! and proxies register under their own paths, all with ephemeral nodes. The client protocol is not
+//! Jubatus's: a server returns its identity as JSON, and a proxy reads a cluster name and forwards
+//! the response of one of that cluster's servers. They do no machine learning.
 
 mod zookeeper;
 
@@ -44,7 +46,7 @@ struct Options {
     configpath: Option<PathBuf>,
 }
 
-/// Which program it is.
+/// The program being simulated.
 #[derive(Debug, Clone, PartialEq)]
 enum Kind {
     Visor,
@@ -61,7 +63,7 @@ impl Kind {
         }
     }
 
-    /// Where its kind registers.
+    /// Returns the ZooKeeper path under which this kind of program registers.
     fn folder(&self, name: &str) -> String {
         match self {
             Kind::Visor => "/jubatus/supervisors".into(),
@@ -104,13 +106,13 @@ fn configuration(kind: &str, options: &Options, session: Option<&mut Session>) -
     serde_json::from_str(&text).map_err(|e| Error::Configuration(place, e))
 }
 
-/// Says who it is.
-fn tell(mut stream: TcpStream, who: &Value) -> std::io::Result<()> {
+/// Sends the program's identity to a client.
+fn send_identity(mut stream: TcpStream, who: &Value) -> std::io::Result<()> {
     stream.write_all(format!("{who}\n").as_bytes())
 }
 
-/// Passes on what a server of the named cluster says, each in its turn.
-fn pass_on(mut stream: TcpStream, kind: &Kind, session: &Mutex<Session>, turn: &AtomicUsize) -> Result<(), Error> {
+/// Forwards the response of one of the named cluster's servers, chosen round-robin.
+fn proxy_request(mut stream: TcpStream, kind: &Kind, session: &Mutex<Session>, turn: &AtomicUsize) -> Result<(), Error> {
     let io = |e| Error::Io("the connection".into(), e);
     stream.set_read_timeout(Some(Duration::from_secs(5))).map_err(io)?;
     let mut name = String::new();
@@ -120,7 +122,7 @@ fn pass_on(mut stream: TcpStream, kind: &Kind, session: &Mutex<Session>, turn: &
     let count = nodes.len().max(1);
     let from = turn.fetch_add(1, Ordering::Relaxed);
     let mut said = format!("{}\n", json!({"error": "no server is alive"}));
-    // One whose node is still there may be gone already: the next one answers.
+    // A registered server may already be dead, so fall through to the next one.
     for node in (0..nodes.len()).map(|i| &nodes[(from + i) % count]) {
         let Ok(mut server) = dial(&node.replace('_', ":")) else { continue };
         let mut answer = String::new();
@@ -153,10 +155,10 @@ fn run(program: &str) -> Result<(), Error> {
     thread::spawn(move || {
         let turn = AtomicUsize::new(0);
         for stream in listener.incoming().flatten() {
-            // A client that goes away in the middle is its own business.
+            // Only log errors, such as a client that disconnects early.
             let _ = match (&kind, &kept) {
-                (Kind::Proxy(_), Some(session)) => pass_on(stream, &kind, session, &turn).map_err(|e| eprintln!("{e}")),
-                _ => tell(stream, &who).map_err(|e| eprintln!("{e}")),
+                (Kind::Proxy(_), Some(session)) => proxy_request(stream, &kind, session, &turn).map_err(|e| eprintln!("{e}")),
+                _ => send_identity(stream, &who).map_err(|e| eprintln!("{e}")),
             };
         }
     });

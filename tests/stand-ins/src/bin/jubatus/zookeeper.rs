@@ -1,14 +1,15 @@
-//! A session with a ZooKeeper ensemble: kept alive, and carried to another server when one dies.
+//! A ZooKeeper session that is kept alive and fails over to another server of the ensemble.
 //!
-//! Source: the records of `zookeeper.jute` as the programmer's guide describes them, <https://zookeeper.apache.org/doc/r3.8.0/zookeeperProgrammers.html>.
+//! Source: the records of `zookeeper.jute` as described in the programmer's guide,
+//! <https://zookeeper.apache.org/doc/r3.8.0/zookeeperProgrammers.html>.
 
 use std::io::{Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 use std::time::{Duration, Instant};
 
-/// How long the ensemble keeps what a session made after it was heard last; also how long a new server is looked for.
-const PATIENCE: Duration = Duration::from_secs(4);
-const LONGEST: u32 = 1 << 20;
+/// The session timeout, which also limits the search for a new server.
+const SESSION_TIMEOUT: Duration = Duration::from_secs(4);
+const MAX_MESSAGE_BYTES: u32 = 1 << 20;
 
 const CREATE: i32 = 1;
 const EXISTS: i32 = 3;
@@ -19,7 +20,7 @@ const PING: i32 = 11;
 const NO_NODE: i32 = -101;
 const NODE_EXISTS: i32 = -110;
 
-/// Why a session is of no use any more, or what was refused.
+/// A lost session or a rejected request.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Trouble {
     #[error("no server of {0} takes the session: {1}")]
@@ -42,24 +43,24 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    /// Opens a session with a server of `host:port,host:port`.
+    /// Opens a session with one of the servers in `host:port,host:port`.
     pub(crate) fn open(servers: &str) -> Result<Session, Trouble> {
         let (stream, id, password) = attach(servers, 0, &[0; 16])?;
         Ok(Session { servers: servers.to_owned(), stream, id, password, xid: 0 })
     }
 
-    /// Tells the ensemble that this program lives.
+    /// Keeps the session alive.
     pub(crate) fn ping(&mut self) -> Result<(), Trouble> {
         self.ask(PING, &[]).map(|_| ())
     }
 
-    /// What a node holds.
+    /// Returns a node's data.
     pub(crate) fn read(&mut self, path: &str) -> Result<Option<Vec<u8>>, Trouble> {
         let answer = self.ask(GET, &with_path(path, &[0]))?;
         answer.map(|bytes| Fields(&bytes).buffer().ok_or(Trouble::Answer)).transpose()
     }
 
-    /// The names beneath a node.
+    /// Returns the names of a node's children.
     pub(crate) fn children(&mut self, path: &str) -> Result<Vec<String>, Trouble> {
         let Some(bytes) = self.ask(CHILDREN, &with_path(path, &[0]))? else { return Ok(Vec::new()) };
         let mut fields = Fields(&bytes);
@@ -68,7 +69,8 @@ impl Session {
         names.collect::<Option<Vec<_>>>().ok_or(Trouble::Answer)
     }
 
-    /// Makes a node that goes with this session, and lasting ones above it; waits until what an earlier session left there is gone.
+    /// Creates an ephemeral node and its persistent parents. Waits for any node left by an earlier
+    /// session to expire.
     pub(crate) fn register(&mut self, path: &str) -> Result<(), Trouble> {
         for (at, _) in path.char_indices().skip(1).filter(|(_, c)| *c == '/') {
             self.create(&path[..at], false)?;
@@ -80,7 +82,7 @@ impl Session {
         Ok(())
     }
 
-    /// Whether there is no such node yet, and now is.
+    /// Creates a node. Returns `false` if it already exists.
     fn create(&mut self, path: &str, ephemeral: bool) -> Result<bool, Trouble> {
         let mut more = Record::default();
         more.buffer(b"").int(1).int(31).buffer(b"world").buffer(b"anyone").int(i32::from(ephemeral));
@@ -90,15 +92,16 @@ impl Session {
         }
     }
 
-    /// The session that a node goes with.
+    /// Returns the session that owns an ephemeral node.
     fn owner(&mut self, path: &str) -> Result<Option<i64>, Trouble> {
         let Some(bytes) = self.ask(EXISTS, &with_path(path, &[0]))? else { return Ok(None) };
-        // Behind four times of eight bytes and three versions of four.
+        // The owner follows four 8-byte fields and three 4-byte versions.
         let owner = bytes.get(44..52).and_then(|b| b.try_into().ok()).map(i64::from_be_bytes);
         owner.ok_or(Trouble::Answer).map(Some)
     }
 
-    /// Sends a request, to another server if this one is gone; `None` when there is no such node.
+    /// Sends a request, failing over to another server if necessary. Returns `None` if the node
+    /// does not exist.
     fn ask(&mut self, kind: i32, body: &[u8]) -> Result<Option<Vec<u8>>, Trouble> {
         loop {
             match self.exchange(kind, body) {
@@ -129,14 +132,14 @@ impl Session {
     }
 }
 
-/// Takes a session to the first server that has it, or opens one.
+/// Resumes a session on the first server that accepts it, or opens a new one.
 fn attach(servers: &str, id: i64, password: &[u8]) -> Result<(TcpStream, i64, Vec<u8>), Trouble> {
-    let end = Instant::now() + PATIENCE;
+    let end = Instant::now() + SESSION_TIMEOUT;
     let mut why = String::from("none is named");
     loop {
         for server in servers.split(',') {
             match greet(server, id, password) {
-                // A session that is over has no time left.
+                // A timeout of zero means that the session has expired.
                 Ok((_, 0, ..)) => return Err(Trouble::Expired),
                 Ok((stream, _, id, password)) => return Ok((stream, id, password)),
                 Err(error) => why = format!("{server}: {error}"),
@@ -152,9 +155,9 @@ fn attach(servers: &str, id: i64, password: &[u8]) -> Result<(TcpStream, i64, Ve
 fn greet(server: &str, id: i64, password: &[u8]) -> std::io::Result<(TcpStream, i32, i64, Vec<u8>)> {
     let address = server.to_socket_addrs()?.next().ok_or(std::io::ErrorKind::NotFound)?;
     let mut stream = TcpStream::connect_timeout(&address, Duration::from_secs(1))?;
-    stream.set_read_timeout(Some(PATIENCE / 2))?;
+    stream.set_read_timeout(Some(SESSION_TIMEOUT / 2))?;
     let mut hello = Record::default();
-    hello.int(0).long(0).int(PATIENCE.as_millis().try_into().unwrap_or(i32::MAX)).long(id).buffer(password);
+    hello.int(0).long(0).int(SESSION_TIMEOUT.as_millis().try_into().unwrap_or(i32::MAX)).long(id).buffer(password);
     send(&mut stream, &hello.0)?;
     let bytes = receive(&mut stream)?;
     let mut fields = Fields(&bytes);
@@ -176,7 +179,7 @@ fn receive(stream: &mut TcpStream) -> std::io::Result<Vec<u8>> {
     let mut length = [0; 4];
     stream.read_exact(&mut length)?;
     let length = u32::from_be_bytes(length);
-    if length > LONGEST {
+    if length > MAX_MESSAGE_BYTES {
         return Err(std::io::ErrorKind::InvalidData.into());
     }
     let mut bytes = vec![0; length as usize];
@@ -210,7 +213,7 @@ impl Record {
     }
 }
 
-/// What is still to be read of a record.
+/// The unread remainder of a record.
 struct Fields<'a>(&'a [u8]);
 
 impl Fields<'_> {

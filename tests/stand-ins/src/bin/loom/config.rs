@@ -1,14 +1,15 @@
-//! `loom.yml`: where a node listens. Keys that only a real chain needs are accepted and unused.
+//! `loom.yml`: a node's listen addresses. Keys that only a real chain needs are accepted and
+//! ignored.
 
 use crate::Error;
 use serde::Deserialize;
 use std::path::Path;
 
-/// Where a node listens.
+/// A node's listen addresses.
 #[derive(Debug, Clone, Deserialize, PartialEq)]
 #[serde(rename_all = "PascalCase", default)]
 pub(crate) struct Config {
-    /// Queries, and this stand-in's `/status`.
+    /// The query server, which also serves this stand-in's `/status`.
     pub(crate) query_server_host: String,
     /// Tendermint's RPC.
     #[serde(rename = "RPCListenAddress")]
@@ -16,7 +17,7 @@ pub(crate) struct Config {
     /// The proxy in front of the RPC.
     #[serde(rename = "RPCProxyPort")]
     pub(crate) rpc_proxy_port: u16,
-    /// Peers.
+    /// The port for peer connections.
     #[serde(rename = "P2PPort")]
     pub(crate) p2p_port: u16,
 }
@@ -32,7 +33,7 @@ impl Default for Config {
     }
 }
 
-/// Reads a node's `loom.yml`; the defaults when there is none.
+/// Reads a node's `loom.yml`, or returns the defaults if it is missing.
 pub(crate) fn read(home: &Path) -> Result<Config, Error> {
     let path = home.join("loom.yml");
     match std::fs::read_to_string(&path) {
@@ -42,7 +43,7 @@ pub(crate) fn read(home: &Path) -> Result<Config, Error> {
     }
 }
 
-/// `HOST:PORT` of `tcp://HOST:PORT`.
+/// Extracts `HOST:PORT` from `tcp://HOST:PORT`.
 pub(crate) fn address(url: &str) -> Result<&str, Error> {
     let rest = url.strip_prefix("tcp://").unwrap_or(url);
     let port = rest.rsplit_once(':').and_then(|(host, port)| port.parse::<u16>().ok().filter(|_| !host.is_empty()));

@@ -1,4 +1,4 @@
-//! A node's folder: what `init` writes, and what `run` reads of it.
+//! A node's data directory, which `init` writes and `run` reads.
 
 use crate::Error;
 use crate::key::Key;
@@ -13,14 +13,14 @@ const CONTRACTS: &str = "genesis.json";
 const NODE_KEY: &str = "chaindata/config/node_key.json";
 const VALIDATOR_KEY: &str = "chaindata/config/priv_validator.json";
 
-/// What both genesis files say.
+/// A summary of both genesis files.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Genesis {
-    /// Validators in `chaindata/config/genesis.json`.
+    /// The number of validators in `chaindata/config/genesis.json`.
     pub(crate) validators: usize,
-    /// Validators of the `dpos` contract in `genesis.json`.
+    /// The number of validators of the `dpos` contract in `genesis.json`.
     pub(crate) contract_validators: usize,
-    /// SHA-256 of both documents, whatever their spacing.
+    /// The SHA-256 of both documents, ignoring whitespace.
     pub(crate) digest: String,
 }
 
@@ -35,7 +35,7 @@ fn read(path: PathBuf) -> Result<Value, Error> {
     serde_json::from_slice(&text).map_err(|cause| Error::Json { path, cause })
 }
 
-/// Makes keys and both genesis files; refuses where one exists, unless forced.
+/// Generates the keys and both genesis files. Fails if any of them exists, unless `force` is set.
 pub(crate) fn init(home: &Path, force: bool) -> Result<(), Error> {
     if !force {
         for name in [CONTRACTS, CHAIN, VALIDATOR_KEY, NODE_KEY] {
@@ -74,7 +74,7 @@ fn contract_genesis(validator: &Key) -> Value {
             "validators": [{"pubKey": validator.public(), "power": "10"}]}}]})
 }
 
-/// The key by which peers know this node.
+/// Returns the key that identifies this node to its peers.
 pub(crate) fn node_key(home: &Path) -> Result<Key, Error> {
     let path = home.join(NODE_KEY);
     let file = read(path.clone())?;
@@ -100,7 +100,7 @@ pub(crate) fn genesis(home: &Path) -> Result<Genesis, Error> {
     Ok(Genesis { validators: in_chain, contract_validators: in_contract, digest })
 }
 
-/// How many validators there are; all must be different, and the own one among them.
+/// Counts the validators, which must be distinct and include this node's.
 fn validators(path: PathBuf, list: &Value, key: fn(&Value) -> Option<&str>, own: &str) -> Result<usize, Error> {
     let keys: Option<Vec<&str>> = list.as_array().and_then(|all| all.iter().map(key).collect());
     let fail = |cause: String| Err(Error::Content { path, cause });
@@ -117,7 +117,7 @@ fn validators(path: PathBuf, list: &Value, key: fn(&Value) -> Option<&str>, own:
     Ok(keys.len())
 }
 
-/// A document's text that does not depend on the order of keys.
+/// Serializes a document with sorted keys.
 fn canonical(value: &Value) -> String {
     match value {
         Value::Object(map) => {

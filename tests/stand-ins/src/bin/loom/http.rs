@@ -1,11 +1,12 @@
-//! What the node's services answer: `/status` of this stand-in, `/net_info` and `/health` as Tendermint's RPC does.
+//! The node's HTTP endpoints: the stand-in's own `/status`, and `/net_info` and `/health` from
+//! Tendermint's RPC.
 
 use crate::peers::{Node, status};
 use serde_json::{Value, json};
 use std::net::TcpListener;
 use std::sync::Arc;
 
-/// Answers requests for ever.
+/// Serves requests forever.
 pub(crate) fn serve(listener: &TcpListener, node: &Arc<Node>) {
     let node = Arc::clone(node);
     stand_ins::http::serve(listener, move |request| match answer(&request.path, &node) {

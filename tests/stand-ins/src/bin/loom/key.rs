@@ -1,4 +1,4 @@
-//! Ed25519 keys as Tendermint writes them, and the ids made from them.
+//! Ed25519 keys in Tendermint's format, and the IDs derived from them.
 
 use base64::{Engine, engine::general_purpose::STANDARD as BASE64};
 use ed25519_dalek::{Signature, Signer, SigningKey, Verifier, VerifyingKey};
@@ -10,18 +10,19 @@ use stand_ins::links::{hex, random};
 #[derive(Clone)]
 pub(crate) struct Key(SigningKey);
 
-/// The id of a public key: the first 20 bytes of its SHA-256, in hexadecimal, as Tendermint does.
+/// Returns a public key's ID as Tendermint computes it: the first 20 bytes of its SHA-256, in
+/// hexadecimal.
 fn id_of(public: &[u8; 32]) -> String {
     hex(&Sha256::digest(public)[..20])
 }
 
 impl Key {
-    /// A new one.
+    /// Generates a random key.
     pub(crate) fn generate() -> std::io::Result<Key> {
         Ok(Key(SigningKey::from_bytes(&random::<32>()?)))
     }
 
-    /// The id by which peers know it.
+    /// Returns the peer ID.
     pub(crate) fn id(&self) -> String {
         id_of(self.0.verifying_key().as_bytes())
     }
@@ -41,19 +42,20 @@ impl Key {
         json!({"type": "tendermint/PrivKeyEd25519", "value": BASE64.encode(self.0.to_keypair_bytes())})
     }
 
-    /// Reads back what `private_json` wrote; `None` when it is no such key.
+    /// Parses the output of `private_json`. Returns `None` if it is not a valid key.
     pub(crate) fn from_private_json(value: &Value) -> Option<Key> {
         let bytes = BASE64.decode(value.get("value")?.as_str()?).ok()?;
         SigningKey::from_keypair_bytes(bytes.as_slice().try_into().ok()?).ok().map(Key)
     }
 
-    /// The signature of a message, in base64.
+    /// Signs a message and returns the signature in base64.
     pub(crate) fn sign(&self, message: &[u8]) -> String {
         BASE64.encode(self.0.sign(message).to_bytes())
     }
 }
 
-/// The id of who signed the message with the key of this base64; `None` when the signature or the key is wrong.
+/// Verifies a signature with a base64 public key and returns the signer's ID. Returns `None` if the
+/// key or signature is invalid.
 pub(crate) fn signer(public: &str, message: &[u8], signature: &str) -> Option<String> {
     let public: [u8; 32] = BASE64.decode(public).ok()?.try_into().ok()?;
     let signature = Signature::from_slice(&BASE64.decode(signature).ok()?).ok()?;

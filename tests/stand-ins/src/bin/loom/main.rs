@@ -1,7 +1,8 @@
-//! A stand-in for Loom's closed `loom` program: the same commands, files and ports, real keys and real connections, no chain.
+//! A stand-in for Loom's closed-source `loom` program. It has the same commands, files and ports,
+//! with real keys and connections but no chain.
 //!
-//! Beside the real commands, `GET /status` on the query port says what a test wants to know: which peers this node really
-//! reached, how many validators its two genesis files have, and the digest of both.
+//! In addition, `GET /status` on the query port reports what tests need: the peers that this node
+//! has reached, the number of validators in each genesis file, and the digest of both files.
 
 mod config;
 mod home;
@@ -13,7 +14,7 @@ use clap::{Parser, Subcommand};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-/// Why the program stopped.
+/// A fatal error.
 #[derive(Debug, thiserror::Error)]
 enum Error {
     #[error("{path}: {cause}")]

@@ -1,4 +1,5 @@
-//! A running node: it listens, dials every peer, and keeps those whose key and genesis are right.
+//! A running node: it listens, dials every peer, and stays connected to those with the right key
+//! and genesis.
 
 use crate::config::{self, address};
 use crate::home::{self, Genesis};
@@ -18,13 +19,13 @@ struct Peer {
     address: String,
 }
 
-/// Whose key proves what, and which genesis both ends must have.
+/// The node's identity in the handshake: its key, and the genesis that both ends must share.
 pub(crate) struct Validator {
     key: Key,
     genesis: Genesis,
 }
 
-/// What a node knows while it runs.
+/// The state of a running node.
 pub(crate) type Node = Links<Validator>;
 
 /// `tcp://ID@HOST:PORT`
@@ -80,7 +81,7 @@ impl Identity for Validator {
     }
 }
 
-/// What `/status` answers.
+/// Builds the response for `/status`.
 pub(crate) fn status(node: &Node) -> Value {
     let Validator { key, genesis } = node.identity();
     json!({
@@ -108,7 +109,7 @@ mod tests {
         node.identity().key.id()
     }
 
-    /// Starts accepting on a free port and says where.
+    /// Starts accepting connections on a free port and returns the address.
     fn serve(node: &Arc<Node>) -> String {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap().to_string();
