@@ -154,7 +154,10 @@ fn selected_moments() -> Vec<usize> {
         "" => {
             let seed = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().subsec_nanos() as usize / 1000;
             // Skip the faults that take a minute.
-            (0..DEFAULT_SAMPLE_SIZE).map(|at| (seed + at * (MOMENTS / DEFAULT_SAMPLE_SIZE + 1)) % MOMENTS).map(|moment| moment - usize::from(moment % 5 == 4)).collect()
+            (0..DEFAULT_SAMPLE_SIZE)
+                .map(|at| (seed + at * (MOMENTS / DEFAULT_SAMPLE_SIZE + 1)) % MOMENTS)
+                .map(|moment| moment - usize::from(moment % 5 == 4))
+                .collect()
         }
         some => some.split(',').map(|number| number.parse().unwrap()).collect(),
     }

@@ -123,7 +123,8 @@ fn try_all(hosts: &Hosts, index: usize, modules: &[&Value]) {
     for line in COMMANDS {
         let said = run(line);
         let found = said.lines().filter(|line| !leaked_arguments(line, &given).is_empty() || line.contains(CAROLS_PASSWORD));
-        shown.extend(found.map(|found| format!("{line}: {} {}", leaked_arguments(found, &given).join(" "), &found[..found.len().min(200)])));
+        shown
+            .extend(found.map(|found| format!("{line}: {} {}", leaked_arguments(found, &given).join(" "), &found[..found.len().min(200)])));
     }
     assert_eq!(shown, Vec::<String>::new());
     let kept = run(&format!("cat trace; journalctl; grep -rhiaE '{MARK}|{CAROLS_PASSWORD}' {SEARCHED_PATHS}"));

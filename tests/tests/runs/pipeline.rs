@@ -216,7 +216,10 @@ fn seventeen_days_of_a_small_team() {
     team.day(&["+ file /srv/job"]);
     team.commit("site.yaml", SITE);
     let reverted = team.plan(&[]).expect(0);
-    assert_output_contains(&reverted, &["no changes.", "3 resources on 3 hosts are no longer declared and stay: file /srv/job", "`engine plan --prune`"]);
+    assert_output_contains(
+        &reverted,
+        &["no changes.", "3 resources on 3 hosts are no longer declared and stay: file /srv/job", "`engine plan --prune`"],
+    );
     assert_output_contains(&team.plan(&["--prune"]).expect(0), &["no longer declared:", "- file /srv/job", "3 to remove"]);
     team.apply(&[]).expect(0);
     assert_eq!(team.on_each("ls /srv/job 2>/dev/null; true"), [""; 3]);
@@ -267,7 +270,10 @@ fn seventeen_days_of_a_small_team() {
 
     // Day 12: a server is reinstalled overnight.
     hosts.replace(1).unwrap();
-    assert_output_contains(&team.look(&["drift"]).expect(0), &["nothing is known of web-2", "Drift: none on 2 hosts. Not known of 1 host."]);
+    assert_output_contains(
+        &team.look(&["drift"]).expect(0),
+        &["nothing is known of web-2", "Drift: none on 2 hosts. Not known of 1 host."],
+    );
     team.day(&["+ file /srv/motd", "no changes: web-1, data-1"]);
 
     // Day 13: a secret was changed by hand. The change is reported, but not the value.

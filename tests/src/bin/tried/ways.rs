@@ -23,7 +23,8 @@ pub(crate) type Ways = BTreeSet<(String, &'static str)>;
 
 /// Returns the ways in which a module should be tested.
 pub(crate) fn wanted(module: &Module) -> impl Iterator<Item = &'static str> {
-    let has_path = module.arguments.iter().any(|argument| argument.kind.contains("path") && !UNMANAGED_PATH_ARGUMENTS.contains(&&*argument.name));
+    let has_path =
+        module.arguments.iter().any(|argument| argument.kind.contains("path") && !UNMANAGED_PATH_ARGUMENTS.contains(&&*argument.name));
     [Some(USER), has_path.then_some(LINK)].into_iter().flatten()
 }
 

@@ -137,7 +137,8 @@ fn a_plan_asks_apt_once_for_the_packages_of_all_its_plays() {
     let Some(site) = Site::new() else { return };
     let looped = with(install("x-{{ letter }}"), "with_items", json!("{{ letters }}"));
     let first = without_pipelining(&[install("x-a"), install("x-report"), with(looped, "loop_control", json!({"loop_var": "letter"}))]);
-    let second = without_pipelining(&[with(install("x-none"), "when", json!("letters is defined")), json!({"package": {"name": "x-d,x-e"}})]);
+    let second =
+        without_pipelining(&[with(install("x-none"), "when", json!("letters is defined")), json!({"package": {"name": "x-d,x-e"}})]);
     let plays = json!([with(play(&first), "vars", json!({"letters": ["b", "c"]})), play(&second)]);
     let (planned, asked) = site.plan(&plays);
     assert_eq!((planned, asked), (["x-a", "x-exim x-report x-spool", "x-b x-c"].map(String::from).into(), 1));
