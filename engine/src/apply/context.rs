@@ -141,7 +141,7 @@ impl TaskContext<'_> {
             self.slot.wait_for_earlier().await;
             let is_valid = self.probes.all_passed().await && self.slot.is_valid(self.snapshot);
             if !is_valid {
-                tracing::debug!(host = &**self.host, task = %self.task.place, "speculation failed; preparing the task again");
+                tracing::debug!(host = self.host, task = %self.task.place, "speculation failed; preparing the task again");
             }
             if !is_valid && (self.probes.any_sent() || self.slot.has_released_next()) {
                 self.slot.roll_back_later();

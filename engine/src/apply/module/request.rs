@@ -256,7 +256,7 @@ async fn exchange(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, mut
     // Without a queue position, the agent neither resolves packages ahead of time nor reuses cached
     // query results.
     request.turn = (target.delegate.is_none() && !ctx.run.more.lockstep).then(|| ctx.queue_position());
-    tracing::debug!(host = &**ctx.host, task = %ctx.task.place, read_only_probe = is_probe, "releasing a task to its host");
+    tracing::debug!(host = ctx.host, task = %ctx.task.place, read_only_probe = is_probe, "releasing a task to its host");
     let asked = ctx.run.remotes.ask(&target.connection, target.user.as_ref(), request).await;
     if let Ok(asked) = &asked {
         scope.pending.iter().for_each(|pending| pending.set_sent());
@@ -282,7 +282,7 @@ async fn exchange(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, mut
     match &response {
         Ok(Response { status: Status::Refused, .. }) => ctx.set_refused(),
         Ok(Response { status: Status::Failed(_), .. }) | Err(_) => {
-            tracing::debug!(host = &**ctx.host, task = %ctx.task.place, "the request failed; rolling back later speculative tasks");
+            tracing::debug!(host = ctx.host, task = %ctx.task.place, "the request failed; rolling back later speculative tasks");
             ctx.slot.roll_back_later();
         }
         Ok(_) => {}

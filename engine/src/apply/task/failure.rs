@@ -22,7 +22,7 @@ pub(crate) fn fail(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome, al
     let has_deviated = run.has_deviated(ctx.host);
     if all && !has_deviated {
         let others = ctx.batch.instance.batch.iter().filter(|host| **host != ctx.host && !run.progress.has_failed_in(host, sections));
-        others.for_each(|host| _ = ctx.batch.fail_host(run, host, sections, ctx.step.context.handler, failure.clone()));
+        others.for_each(|host| _ = ctx.batch.fail_host(run, host, sections, step.context.handler, failure.clone()));
     }
     let rescued = match outcome.status {
         Status::Unreachable => {
@@ -34,7 +34,7 @@ pub(crate) fn fail(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome, al
             ctx.batch.leave(run, ctx.host, HostExit::Stale);
             false
         }
-        _ => ctx.batch.fail_host(run, ctx.host, sections, ctx.step.context.handler, failure),
+        _ => ctx.batch.fail_host(run, ctx.host, sections, step.context.handler, failure),
     };
     if ctx.flag_or("any_errors_fatal", ctx.run.settings.any_errors_fatal).unwrap_or(false) {
         ctx.batch.fail_all(ctx.run, step);
