@@ -180,7 +180,7 @@ impl Levels {
         let below = |take: &mut Take<'_>| {
             self.included(name, take)?;
             self.set_by_play(name, take)?;
-            self.from_host_and_defaults(name, take)
+            self.visit_host_and_defaults(name, take)
         };
         self.hidden_by(name, UncertainVariables::may_be_included, take, below)?;
         below(take)
@@ -277,9 +277,9 @@ impl Levels {
 
     /// Passes to `take` the values of `name` in precedence levels 11 to 2: facts, inventory, role defaults. With `as_told`, facts come
     /// last.
-    fn from_host_and_defaults(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+    fn visit_host_and_defaults(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         if !self.as_told {
-            self.from_facts(name, take)?;
+            self.visit_facts(name, take)?;
         }
         if let Some(host) = &self.host {
             for var in self.fleet.layers(host).iter().rev().filter_map(|layer| layer.get(name)) {
@@ -287,11 +287,11 @@ impl Levels {
             }
         }
         self.each_role(&mut |role| found(role.defaults.get(name), take))?;
-        if self.as_told { self.from_facts(name, take) } else { ControlFlow::Continue(()) }
+        if self.as_told { self.visit_facts(name, take) } else { ControlFlow::Continue(()) }
     }
 
     /// Passes to `take` the host's fact of this name (precedence level 11), after an unknown value if a pending step may report it.
-    fn from_facts(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+    fn visit_facts(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         let Some(host) = &self.host else { return ControlFlow::Continue(()) };
         if let Some(to_come) = self.pending.as_ref().and_then(|pending| pending.fact(name)) {
             take(to_come)?;
