@@ -1,4 +1,4 @@
-//! Module `motd`: the text that users see when they log in.
+//! The `motd` module: sets the message that users see when they log in.
 
 use crate::{arguments, module};
 use host::Host;
@@ -8,9 +8,9 @@ use std::path::PathBuf;
 
 arguments! {
     pub struct Args {
-        /// The text. A line end is added.
+        /// The message. A trailing newline is added.
         text: String,
-        /// Where it stands.
+        /// The file to write the message to.
         path ["dest"]: PathBuf = PathBuf::from("/etc/motd"),
     } with file attributes
 }
@@ -18,7 +18,7 @@ arguments! {
 module! {
     name: "motd", collection: "engine", aliases: [], effects: Local,
     foresight: Declares,
-    doc: "The text that users see when they log in.",
+    doc: "Sets the message that users see when they log in.",
     examples: [r#"{"text": "Welcome", "path": "/scratch/motd"}"#],
 }
 

@@ -251,7 +251,7 @@ pub(crate) const ACTIONS: &[Action] = &[
         needed: &[],
         traits: &[],
     },
-    Action { name: "script", doc: "Runs a script of the controller on the host.", arguments: &[], needed: &[], traits: &[HasModule] },
+    Action { name: "script", doc: "Runs a local script on the remote host.", arguments: &[], needed: &[], traits: &[HasModule] },
     Action {
         name: "set_fact",
         doc: "Sets a host variable for each argument.",

@@ -74,20 +74,20 @@ const SHARED_OPTIONS: &str = "blkio_weight cgroup_parent cpu_shares cpus cpuset_
     security_opt shm_size shm_size_systemd subgidname subuidname sysctl uidmap userns uts volume volumes_from";
 
 const POD_OPTIONS: &[Row] = &[
-    Row("add_host", &[], Shape::Each, "add-host", "Names for its /etc/hosts: `NAME:ADDRESS`."),
-    Row("blkio_weight_device", &[], Shape::Each, "blkio-weight-device", "Its share of what single devices can do: `DEVICE:WEIGHT`."),
-    Row("dns_opt", &["dns_option"], Shape::Each, "dns-option", "Options for its resolver."),
-    Row("exit_policy", &[], Shape::Text, "exit-policy", "What it does when its last container ends: `stop` or `continue`."),
-    Row("infra", &[], Shape::Flag, "infra", "Whether a small container of its own keeps what the others share."),
-    Row("infra_command", &[], Shape::Text, "infra-command", "What runs in that."),
-    Row("infra_conmon_pidfile", &[], Shape::Text, "infra-conmon-pidfile", "A file for the process that watches it."),
-    Row("infra_image", &[], Shape::Text, "infra-image", "Its image."),
-    Row("infra_name", &[], Shape::Text, "infra-name", "Its name."),
-    Row("network", &[], Shape::Each, "network", "Its networks, or `host`, `none`, …."),
-    Row("network_alias", &["network_aliases"], Shape::Each, "network-alias", "Other names in its networks."),
-    Row("publish", &["ports"], Shape::Each, "publish", "Ports of the host that lead to it: `HOST:CONTAINER`."),
-    Row("share", &[], Shape::Text, "share", "Which namespaces its containers share, e.g. `ipc,net,uts`."),
-    Row("share_parent", &[], Shape::Flag, "share-parent", "Whether its cgroup is above those of its containers."),
+    Row("add_host", &[], Shape::Each, "add-host", "Entries to add to /etc/hosts, as `NAME:ADDRESS`."),
+    Row("blkio_weight_device", &[], Shape::Each, "blkio-weight-device", "Relative block I/O weights, as `DEVICE:WEIGHT`."),
+    Row("dns_opt", &["dns_option"], Shape::Each, "dns-option", "DNS resolver options."),
+    Row("exit_policy", &[], Shape::Text, "exit-policy", "What the pod does when its last container exits: `stop` or `continue`."),
+    Row("infra", &[], Shape::Flag, "infra", "Create an infra container, which holds the pod's shared namespaces."),
+    Row("infra_command", &[], Shape::Text, "infra-command", "Command to run in the infra container."),
+    Row("infra_conmon_pidfile", &[], Shape::Text, "infra-conmon-pidfile", "File for the PID of the infra container's `conmon` monitor."),
+    Row("infra_image", &[], Shape::Text, "infra-image", "Image of the infra container."),
+    Row("infra_name", &[], Shape::Text, "infra-name", "Name of the infra container."),
+    Row("network", &[], Shape::Each, "network", "Networks to join, or a mode such as `host` or `none`."),
+    Row("network_alias", &["network_aliases"], Shape::Each, "network-alias", "Additional DNS names on the pod's networks."),
+    Row("publish", &["ports"], Shape::Each, "publish", "Ports to publish, as `HOST:CONTAINER`."),
+    Row("share", &[], Shape::Text, "share", "Namespaces that the pod's containers share, e.g. `ipc,net,uts`."),
+    Row("share_parent", &[], Shape::Flag, "share-parent", "Use the pod's cgroup as the parent of its containers' cgroups."),
 ];
 
 /// Returns the table of pod options: their own, and those shared with containers.
